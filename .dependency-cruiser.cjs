@@ -23,7 +23,7 @@ const tls = '^src/tls/';
 const os = '^src/os/';
 const config = '^src/config/';
 const api = '^src/api/';
-const apiClient = ['^src/api/client/', '^src/api/resources/(spec|parts)'];
+const apiClient = ['^src/api/client/', '^src/api/resources/documents/(spec|parts)'];
 const adapters = '^src/adapters/';
 const systemClock = '^src/os/clock';
 const proxy = '^src/proxy/';
@@ -262,7 +262,7 @@ module.exports = {
     rule(
       'chaos-is-an-outsider',
       '^chaos/',
-      [cluster, hosting, `${api}client`, `${api}resources/parts`, lib, os, config],
+      [cluster, hosting, `${api}client`, `${api}resources/documents/parts`, lib, os, config],
       'it sees what a user sees',
     ),
     {

@@ -21,7 +21,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson } from '../lib/program.ts';
 import { comparedWith } from '../lib/releases.ts';

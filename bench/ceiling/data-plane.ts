@@ -1,7 +1,7 @@
 /** One of the driver's data planes: it sends demand and reports, and follows the endpoint stream. It has no listener and no table. */
 import { systemClock } from '../../src/os/clock.ts';
-import type { EndpointBatch } from '../../src/core/model/broadcast.ts';
-import type { DataPlaneMessage, RevisionLoad } from '../../src/core/model/data-plane-report.ts';
+import type { EndpointBatch } from '../../src/core/model/messages/broadcast.ts';
+import type { DataPlaneMessage, RevisionLoad } from '../../src/core/model/messages/data-plane-report.ts';
 import { NO_FENCE, type Fence } from '../../src/core/model/fence.ts';
 import { DATA_PLANE_DEFAULTS, reportBounds } from '../../src/data-plane/config.ts';
 import type { DataPlaneId, RevisionId } from '../../src/lib/ids.ts';

@@ -13,7 +13,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { barsSvg } from '../lib/bars.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, writeJson, type Bench } from '../lib/program.ts';

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { TestHost } from '../../cluster/testbed/hosts/test-host.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { proportionalMiB } from '../burst/clones/memory.ts';
 import { cpuMsOf, descendantsOf, processesOf } from '../burst/cpu-split.ts';
 import { BenchCluster } from '../lib/cluster.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { OutputFiles } from '../../src/adapters/output-file/output-file.ts';
-import { NO_FILTER, type LogFilter } from '../../src/core/model/query.ts';
+import { NO_FILTER, type LogFilter } from '../../src/core/model/messages/query.ts';
 import { LogSearch } from '../../src/core/worker/log-search.ts';
 import { functionUid, sandboxId } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';

@@ -13,7 +13,7 @@ import { natsBus } from '../../src/adapters/nats/nats-bus.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { systemLogger } from '../../src/adapters/system/logger.ts';
 import { systemNonce, systemRandom } from '../../src/adapters/system/random.ts';
-import { parseFunctionDocument } from '../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../src/api/resources/documents/spec.ts';
 import { serveReplica } from '../../src/bin/processes/control-plane.ts';
 import { logDirectory } from '../../src/bin/processes/data-directory.ts';
 import { loadControlPlaneFile } from '../../src/config/control-plane.ts';

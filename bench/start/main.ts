@@ -14,7 +14,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { barsSvg, type Panel } from '../lib/bars.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';

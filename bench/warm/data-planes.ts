@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
-import { rootClient } from '../../src/hosting/host/founding.ts';
+import { rootClient } from '../../src/hosting/host/setup/founding.ts';
 import { DATA_PLANES } from '../../src/hosting/host/paths.ts';
 import { memberRecord } from '../../src/hosting/host/record.ts';
 import { limitCpu } from '../../cluster/testbed/hosts/cgroup.ts';

@@ -26,7 +26,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { BenchCluster } from '../lib/cluster.ts';
 import { describeMachine, loadAverage } from '../lib/machine.ts';
 import { count, flagsOf, resultFiles, runBench, whole, writeJson, type Bench } from '../lib/program.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../src/hosting/ports.ts';
 import { packageFunction } from '../../src/packaging/package-function.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { descendantsOf } from '../burst/cpu-split.ts';
 import { installedProgram } from '../lib/baselines.ts';
 import { BenchCluster, JAILS } from '../lib/cluster.ts';

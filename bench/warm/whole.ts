@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/hosting/ports.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { descendantsOf } from '../burst/cpu-split.ts';
 import { BenchCluster, JAILS, type ClusterPlan } from '../lib/cluster.ts';
 import { median, round } from '../lib/figures.ts';

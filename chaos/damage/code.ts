@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { artifactKeysOf } from '../../src/api/resources/parts.ts';
+import { artifactKeysOf } from '../../src/api/resources/documents/parts.ts';
 import type { HostStage } from '../hosts/stage.ts';
 
 export const FIRST: readonly string[] = ['small', 'program', 'image'];

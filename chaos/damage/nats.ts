@@ -1,13 +1,13 @@
 /** A NATS server leads JetStream and the queue's stream, returns all acknowledged calls, and stores a new one. */
 import { randomBytes } from 'node:crypto';
 import type { NatsConnection } from 'nats';
-import { natsConfOf } from '../../src/hosting/host/documents.ts';
+import { natsConfOf } from '../../src/hosting/host/agent/documents.ts';
 import { memberRecord, receivedFile } from '../../src/hosting/host/record.ts';
 import { connectToServer } from '../../src/hosting/nats/lone-server.ts';
 import type { NatsConf } from '../../src/hosting/nats/render.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { assert } from '../../src/lib/assert.ts';
-import type { Group } from '../../src/lib/jetstream-group.ts';
+import type { Group } from '../../src/lib/nats/jetstream-group.ts';
 import type { Role, Scene } from './role.ts';
 import { pathsOf } from './victim.ts';
 

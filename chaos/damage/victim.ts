@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Unit } from '../../src/hosting/deployment/site.ts';
 import { hostPaths, shellWord, stateDirectory, type HostPaths } from '../../src/hosting/host/paths.ts';
-import { Supervised } from '../../src/hosting/host/supervised.ts';
+import { Supervised } from '../../src/hosting/host/services/supervised.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 
 /** The two leave different files. */

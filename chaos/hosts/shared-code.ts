@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
-import { artifactKeysOf } from '../../src/api/resources/parts.ts';
+import { artifactKeysOf } from '../../src/api/resources/documents/parts.ts';
 import { SHORT_LIVED } from './functions.ts';
 import type { HostStage } from './stage.ts';
 

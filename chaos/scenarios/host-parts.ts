@@ -11,7 +11,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hostPaths, stateDirectory } from '../../src/hosting/host/paths.ts';
-import { Supervised } from '../../src/hosting/host/supervised.ts';
+import { Supervised } from '../../src/hosting/host/services/supervised.ts';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { cutPower } from '../faults/hosts.ts';

@@ -7,7 +7,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
-import { canRunQueue } from '../../src/lib/nats-version.ts';
+import { canRunQueue } from '../../src/lib/nats/nats-version.ts';
 import { coldAndWarm, deployExamples, failover, scaleOut, scaleToZero } from './acts.ts';
 import { writable } from '../result-file.ts';
 import { queuedCalls, type QueuedCalls } from './queued-calls.ts';

@@ -1,12 +1,12 @@
 /** The volumes of a worker: its key `volumes`, and the file of the same form that `baton volume` writes. */
 import { existsSync } from 'node:fs';
 import * as z from 'zod';
-import { findNested, VOLUME_ID } from '../core/model/volume.ts';
+import { findNested, VOLUME_ID } from '../core/model/functions/volume.ts';
 import { limits } from '../lib/limits.ts';
 import { complain, labelField, pathField } from './common.ts';
 import { load, type ParseContext } from './parse.ts';
 
-export { oneInstanceNotice } from '../core/model/one-instance.ts';
+export { oneInstanceNotice } from '../core/model/functions/one-instance.ts';
 export {
   isReservedPath,
   isWithin,
@@ -16,7 +16,7 @@ export {
   volumeNames,
   type VolumeMount,
   type WrittenFile,
-} from '../core/model/volume.ts';
+} from '../core/model/functions/volume.ts';
 
 /** Beside the worker's configuration file. */
 export const VOLUMES_FILE = 'volumes.json';

@@ -68,7 +68,7 @@ export interface WorkerFile {
   /** Capacity for sandboxes. Each key has a default. */
   readonly capacity: {
     readonly cpuMillis: number;
-    /** Left out: see sandbox/process/worker-memory.ts. */
+    /** Left out: see sandbox/process/memory/worker-memory.ts. */
     readonly memoryMiB: number | undefined;
     readonly sandboxes: number;
   };

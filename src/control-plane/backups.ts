@@ -16,7 +16,7 @@ import type {
   RestoreRevision,
   SecretCommand,
 } from '../core/model/metadata.ts';
-import type { ApiToken } from '../core/model/token.ts';
+import type { ApiToken } from '../core/model/cluster/token.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';
 import type { Artifacts } from './artifacts/artifacts.ts';

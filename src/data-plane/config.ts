@@ -15,7 +15,7 @@ import type { Clock, Logger, Random } from '../ports/system.ts';
 import type { TableFile } from '../ports/table-file.ts';
 import type { Tracer } from '../ports/tracer.ts';
 import type { Upstream } from '../ports/upstream.ts';
-import type { ProcessFacts } from '../core/model/process-info.ts';
+import type { ProcessFacts } from '../core/model/messages/process-info.ts';
 
 export interface ListenAddress {
   readonly host: string;

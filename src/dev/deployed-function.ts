@@ -1,6 +1,6 @@
 /** Sends the versions of one function to the cluster of `baton dev`, and prints where they serve. */
 import { systemClock } from '../os/clock.ts';
-import { triggerLines } from '../cli/commands/trigger.ts';
+import { triggerLines } from '../cli/commands/functions/trigger.ts';
 import { hostUrl } from '../cli/connection/host-url.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { upload } from '../cli/deploy/upload.ts';

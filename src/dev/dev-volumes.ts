@@ -2,9 +2,9 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { invalidField } from '../api/resources/invalid.ts';
-import { parseFunctionDocument } from '../api/resources/spec.ts';
+import { parseFunctionDocument } from '../api/resources/documents/spec.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
-import { mountOf } from '../core/model/volume.ts';
+import { mountOf } from '../core/model/functions/volume.ts';
 import { statOf } from '../packaging/files/source.ts';
 import type { GrantedVolume } from '../ports/sandbox-driver.ts';
 

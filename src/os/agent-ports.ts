@@ -1,4 +1,7 @@
-/** A data plane's side of the ports that its host's agent keeps open. src/hosting/host/port-keeper.ts describes the messages. */
+/**
+ * A data plane's side of the ports that its host's agent keeps open. src/hosting/host/agent/port-keeper.ts
+ * describes the messages.
+ */
 import { once } from 'node:events';
 import { closeSync, existsSync } from 'node:fs';
 import type { Server } from 'node:net';
@@ -14,7 +17,10 @@ const REPLY_MS = 5_000;
 const SIBLING_MS = 1_000;
 const RETRY_MS = 50;
 
-/** While it exists, starting data planes leave new connections waiting. @param keeper the path of the agent's socket */
+/**
+ * While it exists, starting data planes leave new connections waiting.
+ * @param keeper the path of the agent's socket
+ */
 export const pauseFileOf = (keeper: string): string => `${keeper}.pause`;
 
 interface Address {
@@ -50,7 +56,10 @@ export class AgentPorts {
     await holdsWithin(systemClock, isOver, { everyMs: RETRY_MS, timeoutMs: limits.agentPortsMs / 2 });
   }
 
-  /** Listens on the agent's socket for this address. If there is none, it opens one, and gives the agent a copy. */
+  /**
+   * Listens on the agent's socket for this address. If there is none, it opens one, and gives the agent a
+   * copy.
+   */
   async listen(server: Server, address: Address): Promise<void> {
     const name = joinHostPort(address.host, address.port);
     const endMs = systemClock.now() + (this.hasSiblings() ? SIBLING_MS : 0);

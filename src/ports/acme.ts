@@ -1,7 +1,7 @@
 /** A client of a certificate authority (RFC 8555), and the check that precedes an order. */
 import type { CheckResult } from '../core/https/checks.ts';
 import type { AcmeFailure } from '../core/https/failures.ts';
-import type { AcmeOptions, Chain, RenewalAdvice } from '../core/model/https.ts';
+import type { AcmeOptions, Chain, RenewalAdvice } from '../core/model/cluster/https.ts';
 
 export class AcmeError extends Error {
   override readonly name = 'AcmeError';

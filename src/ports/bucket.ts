@@ -1,6 +1,6 @@
 /** A bucket of an S3 store. Every method is bounded in time, and throws a BatonError that names the cause and the fix. */
 import type { StoredObject } from '../core/backups/objects.ts';
-import type { BucketPlace } from '../core/model/upkeep.ts';
+import type { BucketPlace } from '../core/model/cluster/upkeep.ts';
 
 export interface BucketCredentials {
   readonly accessKeyId: string;

@@ -1,6 +1,6 @@
 /** Fetches the public keys of a JWT issuer, and verifies tokens with them. */
 import type { Claims } from '../core/access/jwt-claims.ts';
-import type { JwtRule } from '../core/model/access.ts';
+import type { JwtRule } from '../core/model/functions/access.ts';
 
 export type JwtVerdict =
   /** Its signature and times are valid. `type`: the `typ` of its header. `expiresMs`: wall clock. */

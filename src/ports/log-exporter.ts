@@ -1,5 +1,5 @@
 /** Sends the output of sandboxes to a collector. */
-import type { LogRecord } from '../core/model/query.ts';
+import type { LogRecord } from '../core/model/messages/query.ts';
 
 export interface ExportedLine extends LogRecord {
   readonly function: string;

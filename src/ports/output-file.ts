@@ -1,5 +1,5 @@
 /** The output of a worker's sandboxes on its disk. Call the methods that change it one at a time; searches may overlap with them. */
-import type { DiscardedLines, LogOwner } from '../core/model/query.ts';
+import type { DiscardedLines, LogOwner } from '../core/model/messages/query.ts';
 import type { LineBatch } from '../core/worker/line-queues.ts';
 import type { OpenSandbox } from '../core/worker/log-buffer.ts';
 import type { LogSearch } from '../core/worker/log-search.ts';

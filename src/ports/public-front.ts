@@ -1,6 +1,6 @@
 /** A data plane's listeners for browsers, and the certificates of the one for HTTPS. */
-import type { CertificateIndex } from '../core/model/certificate-index.ts';
-import type { ServedCertificate } from '../core/model/https.ts';
+import type { CertificateIndex } from '../core/model/cluster/certificate-index.ts';
+import type { ServedCertificate } from '../core/model/cluster/https.ts';
 import type { HttpFront } from './http-front.ts';
 import type { SecretOpener } from './secret-crypto.ts';
 import type { TableFile } from './table-file.ts';

@@ -1,6 +1,6 @@
 /** The NATS servers that hold the queue (docs/operate/repairs.md#the-queue). */
 import type { HealthRound } from '../core/calls/queue-handover.ts';
-import type { StorageFault } from '../lib/jetstream-health.ts';
+import type { StorageFault } from '../lib/nats/jetstream-health.ts';
 
 export type QueueProgress =
   | { readonly isDone: true }

@@ -1,5 +1,5 @@
 /** The cryptography of secrets. A `context` is authenticated: bytes that were encrypted in one context do not open in another. */
-import type { DataKey } from '../core/model/secret.ts';
+import type { DataKey } from '../core/model/functions/secret.ts';
 
 /** A replica's side. A method that takes a data key throws BatonError `not-found` if the key file lacks the key that wraps it. */
 export interface SecretCipher {

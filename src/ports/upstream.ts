@@ -1,5 +1,5 @@
 /** The client that speaks to sandboxes and to peers; connections are never shared between sandboxes. */
-import type { ConnectionCheck } from '../core/model/condition.ts';
+import type { ConnectionCheck } from '../core/model/messages/condition.ts';
 import type { SandboxAddress } from '../core/model/sandbox.ts';
 import type { Uptime } from '../lib/uptime.ts';
 import type { ByteSource } from './byte-stream.ts';

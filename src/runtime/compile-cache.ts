@@ -1,7 +1,9 @@
 /**
- * Loads a function with Node's compile cache (https://nodejs.org/api/module.html#module-compile-cache). The worker passes the cache between
- * the sandboxes of a revision as one file (../sandbox/process/compile-caches.ts): a line with the names and sizes of Node's files, then
- * their bytes. Node checks each against its checksum and its module's source, and compiles the module if either differs.
+ * Loads a function with Node's compile cache (https://nodejs.org/api/module.html#module-compile-cache). The
+ * worker passes the cache between the sandboxes of a revision as one file
+ * (../sandbox/process/javascript/compile-caches.ts): a line with the names and sizes of Node's files, then
+ * their bytes. Node checks each against its checksum and its module's source, and compiles the module if
+ * either differs.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';
@@ -45,14 +47,17 @@ export async function withCompileCache<T>(
 }
 
 /**
- * Node cannot disable its cache, and keeps a copy of each later module's code until the next flush. The directory is gone by then, so a
- * flush only frees that memory.
+ * Node cannot disable its cache, and keeps a copy of each later module's code until the next flush. The
+ * directory is gone by then, so a flush only frees that memory.
  */
 export function freeCompiledCode(): void {
   if (isEnabled) node.flushCompileCache?.();
 }
 
-/** A failure only costs time: the file may be damaged, its disk full, or the function may have dropped its privileges. */
+/**
+ * A failure only costs time: the file may be damaged, its disk full, or the function may have dropped its
+ * privileges.
+ */
 function attempt<T>(work: () => T): T | undefined {
   try {
     return work();
@@ -61,7 +66,10 @@ function attempt<T>(work: () => T): T | undefined {
   }
 }
 
-/** @returns the directory of Node's files. Undefined: this Node has no cache, or the function's variables choose another or none */
+/**
+ * @returns the directory of Node's files. Undefined: this Node has no cache, or the function's variables
+ *   choose another or none
+ */
 function enable(parent: string): string | undefined {
   if (node.flushCompileCache === undefined || node.getCompileCacheDir() !== undefined) return undefined;
   node.enableCompileCache(parent);

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Context } from '../../function.d.ts';
 import type { StartModule } from './protocol.ts';
-import type { SocketUpgrade } from './socket-upgrade.ts';
+import type { SocketUpgrade } from './server/socket-upgrade.ts';
 
 /** @param upgrade undefined unless the request asks for a protocol upgrade */
 type ContextFactory = (incoming: IncomingMessage, upgrade: SocketUpgrade | undefined) => Context;

@@ -1,7 +1,7 @@
 /** A server that a module exports never listens. It gets the events of the shim's server, as if it did. */
 import { Server, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { DrainingServer } from './draining-server.ts';
+import type { DrainingServer } from './server/draining-server.ts';
 import { defaultOf } from './web-handler.ts';
 
 /** With a listener for one of these, node:http drops its default handling. */

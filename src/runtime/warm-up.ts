@@ -9,10 +9,10 @@ import { connect } from 'node:net';
 import { devNull } from 'node:os';
 import { duplexPair } from 'node:stream';
 import { inCallOf, pauseTracking } from './current-call.ts';
-import { DrainingServer } from './draining-server.ts';
+import { DrainingServer } from './server/draining-server.ts';
 import { importModule } from './import-module.ts';
 import type { StartModule } from './protocol.ts';
-import { toRequest } from './to-request.ts';
+import { toRequest } from './server/to-request.ts';
 import { sendResponse } from './web-handler.ts';
 
 const REQUESTS =

@@ -1,5 +1,5 @@
 /** Codecs for audit records and the authors of revisions. */
-import type { AuditRecord, Author } from '../core/model/audit.ts';
+import type { AuditRecord, Author } from '../core/model/cluster/audit.ts';
 import type { AddAudit, Audited, RequestId } from '../core/model/metadata.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';
 import { fieldsOf } from './wire-error.ts';

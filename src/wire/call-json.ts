@@ -1,7 +1,7 @@
 /** The stored request or response of a call, as the API and outcomes show it. */
 import { isUtf8 } from 'node:buffer';
 import type { CallRequest, CallResponse } from '../core/model/call.ts';
-import { SINCE_HEADER } from '../core/model/trigger.ts';
+import { SINCE_HEADER } from '../core/model/functions/trigger.ts';
 
 const CREDENTIALS: ReadonlySet<string> = new Set(['authorization', 'cookie']);
 

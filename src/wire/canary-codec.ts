@@ -1,5 +1,10 @@
 /** Codecs for canaries in commands and snapshots. Each returns no key for an absent field. */
-import { CANARY_STATES, type Canary, type CanaryPlan, type CanaryVerdict } from '../core/model/canary.ts';
+import {
+  CANARY_STATES,
+  type Canary,
+  type CanaryPlan,
+  type CanaryVerdict,
+} from '../core/model/functions/canary.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';
 import { oneOf } from './wire-error.ts';
 

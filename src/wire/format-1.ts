@@ -1,6 +1,6 @@
 /** Reads specifications in format 1, which is not written any more. */
 import { functionName, functionUid } from '../lib/ids.ts';
-import type { FunctionRecordOfFormat1, FunctionSpecOfFormat1 } from '../core/model/format-1.ts';
+import type { FunctionRecordOfFormat1, FunctionSpecOfFormat1 } from '../core/model/functions/format-1.ts';
 import type * as wire from './gen/baton/v1/common.ts';
 import { digestFrom, labelsFrom, resourcesFrom } from './spec-codec.ts';
 import { enumeration, fieldsOf, required } from './wire-error.ts';

@@ -1,6 +1,6 @@
 /** The table of hosts is JSON text in commands and snapshots. Replicas store its rows as the leader wrote them (ADR 44). */
 import type { HostsSnapshot } from '../core/metadata/host-table.ts';
-import type { HostsEdit } from '../core/model/host.ts';
+import type { HostsEdit } from '../core/model/cluster/host.ts';
 import type { EditHosts, RequestId } from '../core/model/metadata.ts';
 import { isMap } from '../lib/objects.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';

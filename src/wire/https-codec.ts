@@ -1,5 +1,10 @@
 /** Codecs for certificates: edits of their table, which are JSON text, and the copies of data planes. */
-import type { CertificatePage, CertificatePull, HttpsEdit, ServedCertificate } from '../core/model/https.ts';
+import type {
+  CertificatePage,
+  CertificatePull,
+  HttpsEdit,
+  ServedCertificate,
+} from '../core/model/cluster/https.ts';
 import { isMap } from '../lib/objects.ts';
 import * as wire from './gen/baton/v1/bus.ts';
 import { encode, pack, unpack, WireError } from './wire-error.ts';
@@ -47,7 +52,9 @@ export function decodeCertificatePage(bytes: Uint8Array): CertificatePage {
 
 const FILE_PIECE_ROWS = 100;
 
-/** A data plane's file, in pieces that decode as one page. The digest is last, so a truncated file has none. */
+/**
+ * A data plane's file, in pieces that decode as one page. The digest is last, so a truncated file has none.
+ */
 export function* encodeCertificateFile(
   certificates: readonly ServedCertificate[],
   { thumbprint, digest }: Pick<CertificatePage, 'thumbprint' | 'digest'>,

@@ -1,5 +1,5 @@
 /** Codecs for the keys of callers, and for the usage of rate limits. */
-import type { CallerKey, KeyChange, RateUsage, RoutedKey } from '../core/model/access.ts';
+import type { CallerKey, KeyChange, RateUsage, RoutedKey } from '../core/model/functions/access.ts';
 import type { CreateKey, RequestId, RevokeKey } from '../core/model/metadata.ts';
 import { functionName, functionUid, type Digest } from '../lib/ids.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';

@@ -1,5 +1,5 @@
 /** Codecs for the queries that replicas send to workers for the output of sandboxes. */
-import { DISCARD_REASONS, type LogQuery, type LogReply } from '../core/model/query.ts';
+import { DISCARD_REASONS, type LogQuery, type LogReply } from '../core/model/messages/query.ts';
 import { functionUid, sandboxId } from '../lib/ids.ts';
 import * as wire from './gen/baton/v1/bus.ts';
 import { enumeration, oneOf, pack, unpack } from './wire-error.ts';

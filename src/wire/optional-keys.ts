@@ -1,5 +1,8 @@
-/** Copies the optional keys of a revision between messages and objects, by core/model/revision-keys.ts. An absent field stays absent (ADR 15). */
-import { valueOfKey, type RevisionKey } from '../core/model/revision-keys.ts';
+/**
+ * Copies the optional keys of a revision between messages and objects, by
+ * core/model/functions/revision-keys.ts. An absent field stays absent (ADR 15).
+ */
+import { valueOfKey, type RevisionKey } from '../core/model/functions/revision-keys.ts';
 
 type Fields = Record<string, unknown>;
 

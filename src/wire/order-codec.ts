@@ -6,7 +6,7 @@ import {
   type Choice,
   type LatestChoice,
   type Order,
-} from '../core/model/order.ts';
+} from '../core/model/cluster/order.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';
 import { fieldsOf, oneOf, required } from './wire-error.ts';
 

@@ -1,10 +1,10 @@
 /** A process' version, earliest certificate expiry and condition, within heartbeats and reports. */
-import { FAULT_KINDS, type Condition, type ConnectionCheck } from '../core/model/condition.ts';
-import { CERTIFICATE_KINDS, type ProcessInfo } from '../core/model/process-info.ts';
+import { FAULT_KINDS, type Condition, type ConnectionCheck } from '../core/model/messages/condition.ts';
+import { CERTIFICATE_KINDS, type ProcessInfo } from '../core/model/messages/process-info.ts';
 import { limits } from '../lib/limits.ts';
 import { REPORTED_LIBRARIES, type Libraries, type Machine } from '../lib/machine.ts';
 import type * as wire from './gen/baton/v1/bus.ts';
-import type { VolumeOffer } from '../core/model/volume.ts';
+import type { VolumeOffer } from '../core/model/functions/volume.ts';
 
 /** The latest time that a `Date` can hold. */
 const MAX_DATE_MS = 8.64e15;

@@ -6,7 +6,7 @@ import {
   type Quota,
   type QuotaResource,
   type ReachedQuota,
-} from '../core/model/quota.ts';
+} from '../core/model/cluster/quota.ts';
 import type { ReachedQuotas } from './gen/baton/v1/bus.ts';
 import type * as wire from './gen/baton/v1/metadata.ts';
 import { oneOf, required } from './wire-error.ts';

@@ -5,7 +5,7 @@ import {
   laterFeaturesOf,
   versionOfSettings,
   type FunctionSettings,
-} from '../core/model/settings.ts';
+} from '../core/model/functions/settings.ts';
 import { isMap } from '../lib/objects.ts';
 import { WireError } from './wire-error.ts';
 

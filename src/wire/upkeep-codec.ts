@@ -1,5 +1,5 @@
 /** The codec for edits of alerts and scheduled backups, which are JSON text. */
-import type { UpkeepEdit } from '../core/model/upkeep.ts';
+import type { UpkeepEdit } from '../core/model/cluster/upkeep.ts';
 import { isMap } from '../lib/objects.ts';
 import { WireError } from './wire-error.ts';
 

@@ -16,7 +16,7 @@ import {
   verify,
   type KeyObject,
 } from 'node:crypto';
-import type { CallerIdentity } from '../core/model/access.ts';
+import type { CallerIdentity } from '../core/model/functions/access.ts';
 import { limits } from '../lib/limits.ts';
 
 /** The DER encoding of an Ed25519 private key, up to its 32 bytes (RFC 8410, section 10.3). */

@@ -5,8 +5,8 @@
  */
 import type { ClusterTime } from '../core/clock/cluster-time.ts';
 import type { ClusterId, WorkerId } from '../lib/ids.ts';
-import type { Label } from '../core/model/resources.ts';
-import type { WorkerCapacity } from '../core/model/worker-report.ts';
+import type { Label } from '../core/model/functions/resources.ts';
+import type { WorkerCapacity } from '../core/model/messages/worker-report.ts';
 import type { Bus } from '../ports/bus.ts';
 import type { LogExporter } from '../ports/log-exporter.ts';
 import type { OutputFile } from '../ports/output-file.ts';
@@ -15,7 +15,7 @@ import type { SecretOpener } from '../ports/secret-crypto.ts';
 import type { Clock, Logger } from '../ports/system.ts';
 import type { UnpackedArtifacts } from '../ports/unpacked-artifacts.ts';
 import type { WorkerStateFile } from '../ports/worker-state.ts';
-import type { ProcessFacts } from '../core/model/process-info.ts';
+import type { ProcessFacts } from '../core/model/messages/process-info.ts';
 
 export interface WorkerConfig {
   readonly cluster: ClusterId;

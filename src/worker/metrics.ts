@@ -4,7 +4,7 @@
  * comments, as lib/exposition.ts describes.
  */
 import type { SandboxState } from '../core/model/sandbox.ts';
-import type { WorkerCapacity } from '../core/model/worker-report.ts';
+import type { WorkerCapacity } from '../core/model/messages/worker-report.ts';
 import { family, type Sample } from '../lib/exposition.ts';
 import type { OutputFigures } from './output-keeper.ts';
 

@@ -4,7 +4,7 @@
  * batch. If the collector is slow, the function with the most output loses lines first. A batch that fails is
  * dropped, and its lines are counted.
  */
-import type { LogOwner } from '../core/model/query.ts';
+import type { LogOwner } from '../core/model/messages/query.ts';
 import { LineQueues, sizeOfLine } from '../core/worker/line-queues.ts';
 import { explain } from '../lib/errors.ts';
 import { limits } from '../lib/limits.ts';

@@ -6,7 +6,7 @@
  * the output file together, and no request waits for that. A search covers both the buffer and the file. If a
  * collector is configured, output-export.ts gets each line too.
  */
-import type { LogOwner, LogQuery, LogReply } from '../core/model/query.ts';
+import type { LogOwner, LogQuery, LogReply } from '../core/model/messages/query.ts';
 import { discardedOf } from '../core/worker/discarded.ts';
 import { ENDED_WITH_WORKER } from '../core/worker/end-lines.ts';
 import type { LogBuffer, OpenSandbox } from '../core/worker/log-buffer.ts';

@@ -5,7 +5,7 @@
  * The leader has each serving image or large artifact fetched by a worker on a second host, or else by a
  * second worker, if that evicts nothing.
  */
-import type { Prefetch } from '../core/model/command.ts';
+import type { Prefetch } from '../core/model/messages/command.ts';
 import type { Code } from '../core/model/function.ts';
 import { explain } from '../lib/errors.ts';
 import type { Digest } from '../lib/ids.ts';

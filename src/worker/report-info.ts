@@ -3,8 +3,8 @@
  * reports that worker.ts sends. `InfoSchedule` adds them only every few seconds, so that other heartbeats
  * stay small. A hello, the report that introduces the worker to a leader, always gets them.
  */
-import type { InfoSchedule } from '../core/model/process-info.ts';
-import type { WorkerReport } from '../core/model/worker-report.ts';
+import type { InfoSchedule } from '../core/model/messages/process-info.ts';
+import type { WorkerReport } from '../core/model/messages/worker-report.ts';
 
 export function withInfo(report: WorkerReport, schedule: InfoSchedule, nowMs: number): WorkerReport {
   if (report.kind === 'heartbeat') return schedule.addTo(report, nowMs);

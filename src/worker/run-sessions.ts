@@ -3,7 +3,7 @@
  * ends them, and worker.ts passes on the leader's requests, which are sealed (encrypted) for this worker. A
  * session outlives its sandbox for a while, so that a client can still read the output and the exit status.
  */
-import type { CreateSandbox } from '../core/model/command.ts';
+import type { CreateSandbox } from '../core/model/messages/command.ts';
 import type { TaskEnd, TaskReply } from '../core/model/task.ts';
 import { BatonError } from '../lib/errors.ts';
 import type { SandboxId } from '../lib/ids.ts';

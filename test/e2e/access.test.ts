@@ -2,7 +2,7 @@
 import { request } from 'node:http';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { hashOfSecret, newSecret } from '../../src/api/resources/token-secret.ts';
+import { hashOfSecret, newSecret } from '../../src/api/resources/credentials/token-secret.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { GrpcChannel } from '../../src/api/client/grpc-channel.ts';
 import { loadLocalCluster } from '../../src/config/cluster.ts';

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import { contentWithoutAudit } from '../../cluster/testbed/backup-content.ts';
 import { readBackup, restoreBackup } from '../../src/api/client/client-restore.ts';
 import { ApiClient, type AuditRow, type Quota } from '../../src/api/client/client.ts';
-import { artifactKeysOf } from '../../src/api/resources/parts.ts';
+import { artifactKeysOf } from '../../src/api/resources/documents/parts.ts';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 const ANY = { ifGeneration: undefined, trial: false };

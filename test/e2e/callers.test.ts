@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiClient } from '../../src/api/client/client.ts';
-import { ACCESS_MODES, type AccessMode } from '../../src/core/model/access.ts';
+import { ACCESS_MODES, type AccessMode } from '../../src/core/model/functions/access.ts';
 import { packageFunction } from '../../src/packaging/package-function.ts';
 import { VoucherSigner } from '../../src/wire/voucher.ts';
 import { Issuer, signingKey } from '../fixtures/issuer.ts';

@@ -1,6 +1,6 @@
 /** Popular id libraries in clones. Each gives 200 clones no equal id, or the deployment names it as the reason for a boot. They come from npm and PyPI. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { project } from '../unit/packaging/served.ts';
 import { http, TestCluster, until } from './harness.ts';
 

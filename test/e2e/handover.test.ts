@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readAuthority } from '../../src/hosting/tls/directories.ts';
 import { listenAtName } from '../../src/os/descriptor-channel.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { callInLoops, http, TestCluster, until } from './harness.ts';
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });

@@ -20,7 +20,7 @@ import { until as untilResult, type Attempt } from '../../src/lib/waiting.ts';
 import { isAlive, startTime, type StartedProcess } from '../../src/os/process-identity.ts';
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';
 import type * as CommandLine from '../../src/bin/command-line.ts';
-import type { StatusView } from '../../src/cli/commands/status.ts';
+import type { StatusView } from '../../src/cli/commands/inspect/status.ts';
 
 export type { ClusterView, StatusView };
 

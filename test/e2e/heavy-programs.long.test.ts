@@ -1,7 +1,7 @@
 /** Large programs work after at most one printed hint, and are deployed again under load. Needs jails, and the registries of npm and Maven. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { LARGE_HEAPS, PDF, PROCESS_POOL, SPRING_BOOT, VIDEO } from '../fixtures/heavy-programs.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { baton, callInLoops, http, TestCluster, until, type Answer, type Ran } from './harness.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ownPortsAt } from '../../src/hosting/host/data-plane-files.ts';
+import { ownPortsAt } from '../../src/hosting/host/agent/data-plane-files.ts';
 import { configFile, dataPlaneAt, settingsFile, tlsDirectory } from '../../src/hosting/host/paths.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { callersDuring, post } from '../hosts/callers.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { POSTGRES_BIN, startPostgres, type Postgres } from '../fixtures/postgres.ts';
 import { DevProcess } from './dev-process.ts';
 import { http, TestCluster, until } from './harness.ts';

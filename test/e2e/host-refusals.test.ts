@@ -10,7 +10,7 @@ import { recordFile } from '../../src/hosting/host/record.ts';
 import { PORTS } from '../../src/hosting/deployment/site.ts';
 import { dial, type Login } from '../../src/adapters/nats/dial.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
-import { newJoinToken } from '../../src/api/resources/join-token.ts';
+import { newJoinToken } from '../../src/api/resources/credentials/join-token.ts';
 import { loadDataPlaneFile } from '../../src/config/data-plane.ts';
 import { loadWorkerFile } from '../../src/config/worker.ts';
 import { VOUCHER_HEADER } from '../../src/lib/voucher-header.ts';

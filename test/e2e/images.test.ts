@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { missingForImages, startRegistry, type Registry } from '../integration/images/registry.ts';
-import { tryJails } from '../../src/sandbox/jail/trial.ts';
+import { tryJails } from '../../src/sandbox/jail/checks/trial.ts';
 import { imageArchitecture } from '../../src/images/image-name.ts';
 import { writeImage } from '../fixtures/container-image.ts';
 import { assertTerminal, assertUnchangedBytes } from './attached.ts';

@@ -1,6 +1,6 @@
 /** Ctrl-C during a part of `npm run test:long`. */
 import { expect, it } from 'vitest';
-import { pidsWhere } from '../../src/sandbox/process/proc.ts';
+import { pidsWhere } from '../../src/sandbox/process/inspection/proc.ts';
 import { runNpm } from '../long/part-process.ts';
 import { until } from './harness.ts';
 

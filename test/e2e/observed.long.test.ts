@@ -1,6 +1,6 @@
 /** A jail shows the port that a program opens, and the files that a command writes. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { baton, TestCluster } from './harness.ts';
 

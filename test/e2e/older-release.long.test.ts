@@ -7,7 +7,7 @@ import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 import { batonVersion } from '../../src/bin/version.ts';
 import { recordFile } from '../../src/hosting/host/record.ts';
-import { releasesOf } from '../../src/hosting/host/release.ts';
+import { releasesOf } from '../../src/hosting/host/releases/release.ts';
 import { TestHost, TestHosts } from '../setup/hosts.ts';
 import { TestCluster, type Ran } from './harness.ts';
 

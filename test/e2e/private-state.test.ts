@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { JAIL_USERS } from '../../src/sandbox/jail/jail-users.ts';
 import { ROOT } from '../integration/drivers/harness.ts';
 import { temporaryDirectory } from '../unit/sandbox/fixtures.ts';

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { assertTerminal, assertUnchangedBytes, atTerminal } from './attached.ts';
 import { baton, TestCluster, until } from './harness.ts';
 

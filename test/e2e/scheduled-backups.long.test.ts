@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiClient, type ListBackupsReply, type RunBackupReply } from '../../src/api/client/client.ts';
-import { artifactKeysOf } from '../../src/api/resources/parts.ts';
+import { artifactKeysOf } from '../../src/api/resources/documents/parts.ts';
 import { TestHosts } from '../setup/hosts.ts';
 import { ReplyChecker, type OpenApi } from '../unit/api/openapi.ts';
 import { FaultyStore } from '../upkeep/faulty-store.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { tryJails } from '../../src/sandbox/jail/trial.ts';
+import { tryJails } from '../../src/sandbox/jail/checks/trial.ts';
 import { SERVER, writeImage } from '../fixtures/container-image.ts';
 import { missingForImages } from '../integration/images/registry.ts';
 import { baton, TestCluster, until } from './harness.ts';

@@ -12,7 +12,7 @@ import { tlsDirectory } from '../../src/hosting/host/paths.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { Obstacle } from '../../src/lib/waiting.ts';
 import { textOf } from '../../src/os/kernel-files.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
 import { MemoryCgroup } from '../../chaos/faults/memory-limit.ts';

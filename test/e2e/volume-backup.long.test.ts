@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { commandsOf, type Heading } from '../setup/manual.ts';
 import { fromCondaForge, Minio, S3_KEY } from '../upkeep/servers.ts';
 import { gistOf, Webhook } from '../upkeep/webhook.ts';

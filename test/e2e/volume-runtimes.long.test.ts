@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
-import { examineHost } from '../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { writeImage } from '../fixtures/container-image.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { DevProcess } from './dev-process.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { FileLogStore } from '../../src/adapters/log-file/log-file.ts';
-import { decodeEntry, readBackup } from '../../src/api/resources/backup-file.ts';
+import { decodeEntry, readBackup } from '../../src/api/resources/backups/backup-file.ts';
 import { MetadataState } from '../../src/core/metadata/metadata-state.ts';
 import type { BackupEntry } from '../../src/core/model/metadata.ts';
 import { assert } from '../../src/lib/assert.ts';

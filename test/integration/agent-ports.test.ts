@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { PortKeeper } from '../../src/hosting/host/port-keeper.ts';
+import { PortKeeper } from '../../src/hosting/host/agent/port-keeper.ts';
 import { isPortFree } from '../../src/os/ports.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { AgentPorts } from '../../src/os/agent-ports.ts';

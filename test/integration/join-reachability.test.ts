@@ -1,7 +1,7 @@
 /** The check of a joining host's address, with the leader's real probe. Addresses on loopback stand for the host and for other machines. */
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { demandReachedByCluster, whileSending } from '../../src/hosting/host/reachability.ts';
+import { demandReachedByCluster, whileSending } from '../../src/hosting/host/setup/reachability.ts';
 import type { HostRecord } from '../../src/hosting/host/record.ts';
 import { closedPortsOf } from '../../src/api/server/port-probe.ts';
 

@@ -12,7 +12,7 @@ import { acceptsConnections } from '../../src/hosting/local/readiness.ts';
 import { renderNatsConf } from '../../src/hosting/nats/render.ts';
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { JetStreamHealth } from '../../src/adapters/jetstream/server-health.ts';
-import { HEALTH_SUBJECT } from '../../src/lib/jetstream-health.ts';
+import { HEALTH_SUBJECT } from '../../src/lib/nats/jetstream-health.ts';
 import type { Logger } from '../../src/ports/system.ts';
 import { clusterId, dataPlaneId, replicaId, workerId } from '../../src/lib/ids.ts';
 import { subjects } from '../../src/wire/subjects.ts';

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { manifestOf, planDependencies, resolver } from '../../src/hosting/host/package-copy.ts';
+import { manifestOf, planDependencies, resolver } from '../../src/hosting/host/releases/package-copy.ts';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 
 const ROOT = packageRoot();

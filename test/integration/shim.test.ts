@@ -9,9 +9,9 @@ import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 import { NO_WARM_UP, READ_CODE } from '../../src/runtime/protocol.ts';
-import { channelOf, Shim } from '../../src/sandbox/process/shim-channel.ts';
-import type * as ShimCode from '../../src/sandbox/process/shim-code.ts';
-import { shimArgv } from '../../src/sandbox/process/stem-cells.ts';
+import { channelOf, Shim } from '../../src/sandbox/process/javascript/shim-channel.ts';
+import type * as ShimCode from '../../src/sandbox/process/javascript/shim-code.ts';
+import { shimArgv } from '../../src/sandbox/process/javascript/stem-cells.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -106,7 +106,9 @@ it.each<[Variables, string]>([
 });
 
 it('a sandbox runs the code that its worker has compiled, and does not see the variable', async () => {
-  const { writeShimCode } = (await import(built('src/sandbox/process/shim-code.js'))) as typeof ShimCode;
+  const { writeShimCode } = (await import(
+    built('src/sandbox/process/javascript/shim-code.js')
+  )) as typeof ShimCode;
   const path = join(newDirectory(), 'shim.code');
   expect(await writeShimCode(path)).toBe(true);
   // A changed string shows that V8 has accepted the file.

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/hosting/ports.ts';
 import { listenAdmin } from '../../src/bin/processes/worker-admin.ts';
-import type { ProcessFacts } from '../../src/core/model/process-info.ts';
+import type { ProcessFacts } from '../../src/core/model/messages/process-info.ts';
 
 it('names the program that has its port', async () => {
   const host = '127.0.0.1';

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { count, flagsOf, resultFiles, runBench, writeJson } from '../../bench/lib/program.ts';
 import { table } from '../../bench/lib/table.ts';
-import { examineHost, notIsolated } from '../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { makeBench } from '../integration/drivers/harness.ts';
 import {
   atRest,

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
-import { killWhere, pidsWhere, send } from '../../src/sandbox/process/proc.ts';
+import { killWhere, pidsWhere, send } from '../../src/sandbox/process/inspection/proc.ts';
 
 const MARK = 'BATON_TEST_PART';
 /** A worker needs this time to remove its jails, and a chaos scenario to remove its faults. */

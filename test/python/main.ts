@@ -13,10 +13,10 @@ import { packageRoot } from '../../src/hosting/package-root.ts';
 /** These files are older than the checks. Add none. */
 const UNCHECKED = new Set([
   'examples/python/main.py',
-  'src/runtime/baton_clones.py',
-  'src/runtime/baton_hooks.py',
+  'src/runtime/python/baton_clones.py',
+  'src/runtime/python/baton_hooks.py',
   'src/runtime/formats/lambda.py',
-  'src/runtime/baton_servers.py',
+  'src/runtime/python/baton_servers.py',
 ]);
 const REQUIREMENTS = 'test/python/requirements.txt';
 const INSTALL_MS = 300_000;

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { create } from 'tar';
-import { copyOwnFiles } from '../../src/hosting/host/package-copy.ts';
+import { copyOwnFiles } from '../../src/hosting/host/releases/package-copy.ts';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 import { SERVICES, TestHost, type HostOptions } from '../../cluster/testbed/hosts/test-host.ts';
 

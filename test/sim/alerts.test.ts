@@ -1,10 +1,10 @@
 /** Alerts of the production roles, in virtual time. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { memoryKill } from '../../src/core/model/exit.ts';
-import { ROOT } from '../../src/core/model/token.ts';
+import { memoryKill } from '../../src/core/model/messages/exit.ts';
+import { ROOT } from '../../src/core/model/cluster/token.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { withUpkeepStowed } from '../../src/api/resources/backup-keys.ts';
+import { withUpkeepStowed } from '../../src/api/resources/backups/backup-keys.ts';
 import { ApiService } from '../../src/api/server/service.ts';
 import type { EditUpkeep } from '../../src/core/model/metadata.ts';
 import { BatonError } from '../../src/lib/errors.ts';

@@ -1,6 +1,6 @@
 /** Canaries in a simulated cluster. canaries.long.test.ts repeats them with many seeds. */
 import { expect, it } from 'vitest';
-import { FULL_HOST, processExit } from '../../src/core/model/exit.ts';
+import { FULL_HOST, processExit } from '../../src/core/model/messages/exit.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { CanaryRun, STEP_MS } from './canaries.ts';
 

@@ -1,5 +1,5 @@
 /** A function under steady traffic in a simulated cluster, and a canary of it. */
-import { writtenToWire } from '../../src/api/resources/document.ts';
+import { writtenToWire } from '../../src/api/resources/documents/document.ts';
 import type { Canary, FunctionMessage } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { CallCluster } from './calls/cluster.ts';
 import { ARTIFACT } from './clients.ts';

@@ -1,8 +1,8 @@
 /** Users: they update functions, call them, and remember what they were promised. */
 import { createHash } from 'node:crypto';
 import { Ledger, SERVED } from '../../chaos/verifiers/ledger.ts';
-import { documentToWire } from '../../src/api/resources/document.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
+import { documentToWire } from '../../src/api/resources/documents/document.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/documents/spec.ts';
 import { FOLLOW_TIMEOUT_MS } from '../../src/control-plane/leader/new-leader.ts';
 import { CAPABILITIES } from '../../src/core/model/capabilities.ts';
 import { isBatonError } from '../../src/lib/errors.ts';

@@ -3,8 +3,8 @@
  * place of its own that lost. All of it is one save, and power goes at every moment of it. What it calls committed afterwards must
  * be what the others committed, so that it can go on with them.
  */
-import { documentToWire } from '../../src/api/resources/document.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
+import { documentToWire } from '../../src/api/resources/documents/document.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/documents/spec.ts';
 import { replicaId } from '../../src/lib/ids.ts';
 import { expect, it } from 'vitest';
 import { ARTIFACT } from './clients.ts';

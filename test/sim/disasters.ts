@@ -5,12 +5,12 @@
  * The faults are a restore, two recoveries, a snapshot, unequal copies and another cluster name.
  */
 import { divergence } from '../../chaos/verifiers/convergence.ts';
-import { writtenToWire } from '../../src/api/resources/document.ts';
-import { consistencyProblems } from '../../src/api/resources/health.ts';
+import { writtenToWire } from '../../src/api/resources/documents/document.ts';
+import { consistencyProblems } from '../../src/api/resources/problems/health.ts';
 import type { ControlPlane } from '../../src/control-plane/control-plane.ts';
 import { recoverStore } from '../../src/control-plane/raft/recovery.ts';
 import type { BackupEntry } from '../../src/core/model/metadata.ts';
-import { ROOT } from '../../src/core/model/token.ts';
+import { ROOT } from '../../src/core/model/cluster/token.ts';
 import { majorityOf } from '../../src/core/raft/membership.ts';
 import { explain } from '../../src/lib/errors.ts';
 import { clusterId, replicaId } from '../../src/lib/ids.ts';

@@ -7,8 +7,8 @@
 import { KeyCallers, type KeyResponse, type SendKeyRequest } from '../../chaos/effects/callers.ts';
 import { KeyStore } from '../../chaos/effects/store.ts';
 import type { EffectsVerdict } from '../../chaos/verifiers/effects.ts';
-import { documentToWire } from '../../src/api/resources/document.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
+import { documentToWire } from '../../src/api/resources/documents/document.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/documents/spec.ts';
 import { sourceOf } from '../../src/data-plane/http/byte-source.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import type { Prng } from '../../src/lib/prng.ts';

@@ -1,6 +1,6 @@
 /** Keys, vouchers and rate limits with the real roles: over failovers, restarts from the table file, and several data planes. */
 import { describe, expect, it } from 'vitest';
-import { writtenToWire } from '../../src/api/resources/document.ts';
+import { writtenToWire } from '../../src/api/resources/documents/document.ts';
 import { isBatonError } from '../../src/lib/errors.ts';
 import type { HeaderList } from '../../src/ports/http-front.ts';
 import { ARTIFACT } from './clients.ts';

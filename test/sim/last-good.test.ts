@@ -1,6 +1,6 @@
 /** The last good revision serves whenever it can, until a newer one has served. */
 import { describe, expect, it } from 'vitest';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { CallCluster } from './calls/cluster.ts';
 import { drawOptions } from './options.ts';

@@ -1,6 +1,6 @@
 /** The last sandbox of an idle function stays for the long default grace period, and nothing waits for it. */
 import { describe, expect, it } from 'vitest';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { CallCluster } from './calls/cluster.ts';
 
 /** A worker has room for two such sandboxes. */

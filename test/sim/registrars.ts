@@ -9,8 +9,8 @@ import {
 } from '../../chaos/verifiers/registry-model.ts';
 import { timelineSvg } from '../../chaos/verifiers/timeline.ts';
 import { attemptOf, type Attempt } from '../../chaos/verifiers/registry-answers.ts';
-import { documentToWire } from '../../src/api/resources/document.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/spec.ts';
+import { documentToWire } from '../../src/api/resources/documents/document.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/documents/spec.ts';
 import { explain, isBatonError, type ErrorCode } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import type { FunctionMessage } from '../../src/wire/gen/baton/api/v1/api.ts';

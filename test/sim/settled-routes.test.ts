@@ -1,7 +1,7 @@
 /** Scripted histories in which a data plane misses a change of routes, and the next revision cannot start. */
 import { expect, it } from 'vitest';
-import { writtenToWire } from '../../src/api/resources/document.ts';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import { writtenToWire } from '../../src/api/resources/documents/document.ts';
+import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { CallCluster } from './calls/cluster.ts';
 import { ARTIFACT } from './clients.ts';
 import type { SimDataPlane } from './members.ts';

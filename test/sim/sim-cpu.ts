@@ -3,16 +3,16 @@
  *
  * Only overload.test.ts and the tests in load/ use it. Elsewhere, starts and requests need no CPU.
  */
-import type { DescribedExit } from '../../src/core/model/exit.ts';
-import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../src/core/model/resources.ts';
-import { isSet } from '../../src/core/model/set-keys.ts';
+import type { DescribedExit } from '../../src/core/model/messages/exit.ts';
+import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../src/core/model/functions/resources.ts';
+import { isSet } from '../../src/core/model/functions/set-keys.ts';
 import { CpuWeights, type Weight } from '../../src/core/worker/cpu-weights.ts';
 import type { Reading } from '../../src/core/worker/types.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { SandboxId } from '../../src/lib/ids.ts';
 import type { StartedSandbox, StartRequest } from '../../src/ports/sandbox-driver.ts';
 import type { Clock, Timer } from '../../src/ports/system.ts';
-import { StartGate } from '../../src/sandbox/process/start-gate.ts';
+import { StartGate } from '../../src/sandbox/process/start/start-gate.ts';
 import { SimulatedDriver, type SimulatedOptions } from '../../src/sandbox/simulated/simulated.ts';
 
 const PRECISION_MS = 1e-3;

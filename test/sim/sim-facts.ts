@@ -1,5 +1,5 @@
 /** The facts in the reports of simulated workers and data planes. With them, the leader asks for connection checks. */
-import type { ProcessFacts } from '../../src/core/model/process-info.ts';
+import type { ProcessFacts } from '../../src/core/model/messages/process-info.ts';
 import type { Clock } from '../../src/ports/system.ts';
 
 export const listenerOf = (worker: string): string => `tcp:${worker}:0`;

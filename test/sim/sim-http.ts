@@ -1,5 +1,5 @@
 /** The data plane's listener and its way to sandboxes, without a socket: requests are calls, sandboxes are looked up. */
-import type { ConnectionCheck } from '../../src/core/model/condition.ts';
+import type { ConnectionCheck } from '../../src/core/model/messages/condition.ts';
 import { sourceOf as sourceOfBytes } from '../../src/data-plane/http/byte-source.ts';
 import type { ByteSink, ByteSource } from '../../src/ports/byte-stream.ts';
 import type { HeaderList, HttpFront, InboundRequest } from '../../src/ports/http-front.ts';

@@ -1,5 +1,5 @@
 /** A simulated host with a fixed amount of memory. Its driver queues starts as the real one does, and its kernel kills when it is full. */
-import { FULL_HOST, type DescribedExit } from '../../src/core/model/exit.ts';
+import { FULL_HOST, type DescribedExit } from '../../src/core/model/messages/exit.ts';
 import { roomOf } from '../../src/core/worker/host-room.ts';
 import { KILLED_FIRST, killScoreOf } from '../../src/core/worker/kill-score.ts';
 import type { HostMemory, Reading } from '../../src/core/worker/types.ts';
@@ -8,8 +8,8 @@ import type { SandboxId } from '../../src/lib/ids.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import type { ResumeRequest, StartedSandbox, StartRequest } from '../../src/ports/sandbox-driver.ts';
 import type { Clock } from '../../src/ports/system.ts';
-import { KillOrder } from '../../src/sandbox/process/kill-order.ts';
-import { StartGate } from '../../src/sandbox/process/start-gate.ts';
+import { KillOrder } from '../../src/sandbox/process/memory/kill-order.ts';
+import { StartGate } from '../../src/sandbox/process/start/start-gate.ts';
 import { SimulatedDriver, type SimulatedOptions } from '../../src/sandbox/simulated/simulated.ts';
 
 const CORES = 2;

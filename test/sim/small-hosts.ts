@@ -1,6 +1,6 @@
 /** A simulated cluster whose hosts have 1,500 MiB each. */
 import type { ReplyOf } from '../../src/api/methods/types.ts';
-import type { WrittenDocument } from '../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { CallCluster } from './calls/cluster.ts';
 
 export class Hosts extends CallCluster {

@@ -41,7 +41,7 @@ import { factsOf, hostOf, listenerOf } from './sim-facts.ts';
 import { SimFront, SimUpstream, type SimTarget } from './sim-http.ts';
 import { SimSandboxes } from './sim-sandboxes.ts';
 import { Trace } from './trace.ts';
-import type { VolumeOffer } from '../../src/core/model/volume.ts';
+import type { VolumeOffer } from '../../src/core/model/functions/volume.ts';
 
 export const VOUCHERS: VoucherSigner = new VoucherSigner('sim', 'worker-token-of-the-simulator');
 const NO_VOLUMES: readonly VolumeOffer[] = [];

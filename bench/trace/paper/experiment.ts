@@ -12,7 +12,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { prng } from '../../../src/lib/prng.ts';
-import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../../src/sandbox/jail/checks/host.ts';
 import { cdfSvg, type CdfPanel } from '../../lib/cdf.ts';
 import { describeMachine, loadAverage } from '../../lib/machine.ts';
 import { count, positive, resultFiles, whole, writeJson, type Bench } from '../../lib/program.ts';

@@ -10,9 +10,9 @@ import { systemClock } from '../../../src/os/clock.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { until } from '../../../src/lib/waiting.ts';
 import { NO_WARM_UP, READ_CODE } from '../../../src/runtime/protocol.ts';
-import { channelOf, Shim } from '../../../src/sandbox/process/shim-channel.ts';
-import { writeShimCode } from '../../../src/sandbox/process/shim-code.ts';
-import { SHIM, shimArgv } from '../../../src/sandbox/process/stem-cells.ts';
+import { channelOf, Shim } from '../../../src/sandbox/process/javascript/shim-channel.ts';
+import { writeShimCode } from '../../../src/sandbox/process/javascript/shim-code.ts';
+import { SHIM, shimArgv } from '../../../src/sandbox/process/javascript/stem-cells.ts';
 import type { Bench } from '../../lib/program.ts';
 
 const HOST = '127.0.0.1';

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskSpace } from '../../../src/os/disk.ts';
 import { logsDirectory, settingsFile, shellWord } from '../../../src/hosting/host/paths.ts';
-import type { Service } from '../../../src/hosting/host/services.ts';
+import type { Service } from '../../../src/hosting/host/services/services.ts';
 import { PROCESS_FILE } from '../../../src/hosting/processes.ts';
 import { HostCgroup } from './cgroup.ts';
 import { HostDisk } from './disk.ts';

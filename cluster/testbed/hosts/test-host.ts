@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { systemClock } from '../../../src/os/clock.ts';
 import { sleep } from '../../../src/lib/waiting.ts';
 import { DATA_PLANES, hostPaths, UNITS, type HostPaths } from '../../../src/hosting/host/paths.ts';
-import type { Service } from '../../../src/hosting/host/services.ts';
-import { serviceDirectory } from '../../../src/hosting/host/supervised.ts';
+import type { Service } from '../../../src/hosting/host/services/services.ts';
+import { serviceDirectory } from '../../../src/hosting/host/services/supervised.ts';
 import { batonProgram, packageRoot } from '../../../src/hosting/package-root.ts';
 import { logTail, processOf } from '../../../src/hosting/processes.ts';
 

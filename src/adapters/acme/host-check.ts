@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { isIP } from 'node:net';
 import type { CheckResult } from '../../core/https/checks.ts';
-import { CHALLENGE_PATH } from '../../core/model/https.ts';
+import { CHALLENGE_PATH } from '../../core/model/cluster/https.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import type { CheckOptions } from '../../ports/acme.ts';
 

@@ -1,6 +1,6 @@
 /** The requests of one account (RFC 8555, section 7), and its renewal information (RFC 9773). */
 import { z } from 'zod';
-import type { Chain } from '../../core/model/https.ts';
+import type { Chain } from '../../core/model/cluster/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { AcmeError, type AcmeLogin, type AcmeSession } from '../../ports/acme.ts';
 import { requestFor } from '../../tls/authority.ts';

@@ -6,7 +6,7 @@ import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import { AuthorizationError, type NatsConnection, type NatsConnectionImpl } from 'nats';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { DURABLE_NATS } from '../../lib/nats-version.ts';
+import { DURABLE_NATS } from '../../lib/nats/nats-version.ts';
 import { unsent } from '../../lib/unsent.ts';
 import { dial, inboxOf } from '../nats/dial.ts';
 import type { LinkOptions } from '../nats/link.ts';

@@ -3,7 +3,7 @@
  * starts another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
  */
 import type { Consumer, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
-import { ABSENT_SEQ } from '../../lib/jetstream-health.ts';
+import { ABSENT_SEQ } from '../../lib/nats/jetstream-health.ts';
 import { within } from '../../lib/waiting.ts';
 import type { FollowedHead, Follower } from '../../ports/call-store.ts';
 import { systemClock } from '../../os/clock.ts';

@@ -7,7 +7,7 @@ import {
   storageFaultOf,
   type HealthReply,
   type StorageFault,
-} from '../../lib/jetstream-health.ts';
+} from '../../lib/nats/jetstream-health.ts';
 import type { ServerHealth } from '../../ports/queue-servers.ts';
 import type { Logger } from '../../ports/system.ts';
 import { dial } from '../nats/dial.ts';

@@ -12,8 +12,8 @@ import {
 } from '../../core/calls/queue-membership.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { explain } from '../../lib/errors.ts';
-import type { Group, GroupPeer, MetaGroup } from '../../lib/jetstream-group.ts';
-import { canRemoveServers, ELASTIC_NATS } from '../../lib/nats-version.ts';
+import type { Group, GroupPeer, MetaGroup } from '../../lib/nats/jetstream-group.ts';
+import { canRemoveServers, ELASTIC_NATS } from '../../lib/nats/nats-version.ts';
 import { sleep } from '../../lib/waiting.ts';
 import type { QueueProgress, QueueServers } from '../../ports/queue-servers.ts';
 import type { Clock, Logger } from '../../ports/system.ts';

@@ -1,7 +1,7 @@
 /** Finds and fetches the public keys of a JWT issuer. */
 import { createPublicKey } from 'node:crypto';
 import { isIssuer } from '../../core/access/jwt-issuers.ts';
-import type { JwtRule } from '../../core/model/access.ts';
+import type { JwtRule } from '../../core/model/functions/access.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { KeySet } from '../../ports/jwt.ts';
 import { eitherWay, type IssuerRequests, type Reply } from './issuer-requests.ts';

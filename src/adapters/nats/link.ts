@@ -23,7 +23,7 @@ import {
   type Subscription,
 } from 'nats';
 import { explain } from '../../lib/errors.ts';
-import { natsVersionWarning } from '../../lib/nats-version.ts';
+import { natsVersionWarning } from '../../lib/nats/nats-version.ts';
 import { holdsWithin, sleep } from '../../lib/waiting.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 import { backgroundClock } from '../../os/clock.ts';

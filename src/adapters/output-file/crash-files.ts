@@ -4,7 +4,7 @@
  */
 import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { DiscardedLines } from '../../core/model/query.ts';
+import type { DiscardedLines } from '../../core/model/messages/query.ts';
 import type { OpenSandbox } from '../../core/worker/log-buffer.ts';
 import { functionUid, sandboxId } from '../../lib/ids.ts';
 import type { CrashMarker } from '../../ports/output-file.ts';

@@ -1,7 +1,7 @@
 /** Up to release 0.3, a worker kept the output of all functions as lines of JSON in two files. */
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogRecord } from '../../core/model/query.ts';
+import type { LogRecord } from '../../core/model/messages/query.ts';
 import { functionUid, sandboxId } from '../../lib/ids.ts';
 
 const FILES = ['output.older.log', 'output.log'];

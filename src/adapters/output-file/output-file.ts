@@ -6,7 +6,7 @@
  */
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { DiscardedLines, LogOwner, LogRecord } from '../../core/model/query.ts';
+import type { DiscardedLines, LogOwner, LogRecord } from '../../core/model/messages/query.ts';
 import type { LineBatch } from '../../core/worker/line-queues.ts';
 import type { LogSearch } from '../../core/worker/log-search.ts';
 import { functionUid, type FunctionUid } from '../../lib/ids.ts';

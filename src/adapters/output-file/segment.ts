@@ -5,7 +5,7 @@
  * A closed segment has a second file, its index (word-index.ts). The name of that file describes the segment, so that a worker's start
  * reads neither.
  */
-import type { LogRecord } from '../../core/model/query.ts';
+import type { LogRecord } from '../../core/model/messages/query.ts';
 import type { LineRange, LineRun } from '../../core/worker/log-search.ts';
 import type { FunctionUid, SandboxId } from '../../lib/ids.ts';
 

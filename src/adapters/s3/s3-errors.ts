@@ -1,5 +1,5 @@
 /** Turns the errors of the S3 library into one line that names the wrong setting. */
-import type { BucketPlace } from '../../core/model/upkeep.ts';
+import type { BucketPlace } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 
 const MAX_DETAIL_CHARS = 200;

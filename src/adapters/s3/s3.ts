@@ -14,7 +14,7 @@ import {
   type CompletedPart,
 } from '@aws-sdk/client-s3';
 import type { StoredObject } from '../../core/backups/objects.ts';
-import type { BucketPlace } from '../../core/model/upkeep.ts';
+import type { BucketPlace } from '../../core/model/cluster/upkeep.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until } from '../../lib/waiting.ts';

@@ -10,7 +10,7 @@ import {
   randomBytes,
   type KeyObject,
 } from 'node:crypto';
-import type { DataKey } from '../../core/model/secret.ts';
+import type { DataKey } from '../../core/model/functions/secret.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SecretCipher, SecretOpener } from '../../ports/secret-crypto.ts';

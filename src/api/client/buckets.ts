@@ -10,11 +10,11 @@ export {
   type Choice,
   type StoredObject,
 } from '../../core/backups/objects.ts';
-export type { BucketPlace } from '../../core/model/upkeep.ts';
+export type { BucketPlace } from '../../core/model/cluster/upkeep.ts';
 export type { Bucket, BucketCredentials } from '../../ports/bucket.ts';
 export {
   parseCredentials,
   parsePlace,
   SCHEDULE_DEFAULTS,
   storedBackupView,
-} from '../resources/backup-schedule.ts';
+} from '../resources/backups/backup-schedule.ts';

@@ -6,13 +6,13 @@
  * An entry whose object already exists is only compared with it, so an interrupted restore can be repeated.
  * Such entries are sent first, so that a conflict is found before the first change.
  */
-import { triggerText } from '../../core/model/trigger.ts';
+import { triggerText } from '../../core/model/functions/trigger.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { renamedToken, type BackupContents } from '../resources/backup-file.ts';
+import { renamedToken, type BackupContents } from '../resources/backups/backup-file.ts';
 import type { ApiClient } from './client.ts';
 import { checkRestore } from './restore-check.ts';
 
-export { readBackup, type BackupContents } from '../resources/backup-file.ts';
+export { readBackup, type BackupContents } from '../resources/backups/backup-file.ts';
 
 /** This many objects are restored at the same time, so that their commands share writes to the log. */
 const AT_ONCE = 8;

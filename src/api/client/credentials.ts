@@ -4,5 +4,5 @@
  */
 export { hostAddress } from '../resources/host-identity.ts';
 export { parseInitialHosts } from '../resources/initial-hosts.ts';
-export { newHostSecret, parseJoinToken, parseJoinTokenId } from '../resources/join-token.ts';
-export { newSecret } from '../resources/token-secret.ts';
+export { newHostSecret, parseJoinToken, parseJoinTokenId } from '../resources/credentials/join-token.ts';
+export { newSecret } from '../resources/credentials/token-secret.ts';

@@ -3,16 +3,16 @@
  * is a temporary copy of the project beside production (docs/functions/ci.md#previews). Its functions have
  * names and routes of their own, and no triggers. preview-hosts.ts replaces the host names in their texts.
  */
-import { isTag, joinAddress } from '../../core/model/address.ts';
-import type { HostRoute } from '../../core/model/host-route.ts';
-import { calledName } from '../../core/model/preview.ts';
-import type { Preview } from '../../core/model/settings.ts';
+import { isTag, joinAddress } from '../../core/model/functions/address.ts';
+import type { HostRoute } from '../../core/model/functions/host-route.ts';
+import { calledName } from '../../core/model/functions/preview.ts';
+import type { Preview } from '../../core/model/functions/settings.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
-import { cors } from '../resources/access-settings.ts';
+import { cors } from '../resources/function-keys/access-settings.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { PREVIEW_NAME_HINT } from '../resources/preview.ts';
-import { settingSchemas } from '../resources/settings.ts';
+import { PREVIEW_NAME_HINT } from '../resources/function-keys/preview.ts';
+import { settingSchemas } from '../resources/function-keys/settings.ts';
 import { inPreview, type PreviewHosts } from './preview-hosts.ts';
 
 export type { Preview };

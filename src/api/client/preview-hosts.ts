@@ -7,8 +7,8 @@
  * still lead to production, the preview's name of that host is added.
  */
 import { domainToASCII } from 'node:url';
-import { joinAddress } from '../../core/model/address.ts';
-import { splitRoute, wildcardOf, type HostRoute } from '../../core/model/host-route.ts';
+import { joinAddress } from '../../core/model/functions/address.ts';
+import { splitRoute, wildcardOf, type HostRoute } from '../../core/model/functions/host-route.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 
 export interface HostFacts {

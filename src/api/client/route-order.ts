@@ -3,9 +3,9 @@
  * another. A route belongs to one function at a time, and functions are deployed one by one. So the function
  * that gives it up, its giver, must come before its taker.
  */
-import { patternOf } from '../../core/model/host-route.ts';
+import { patternOf } from '../../core/model/functions/host-route.ts';
 import { isBatonError } from '../../lib/errors.ts';
-import { hostRoutes } from '../resources/host-routes.ts';
+import { hostRoutes } from '../resources/function-keys/host-routes.ts';
 import { invalidField } from '../resources/invalid.ts';
 import type { ApiClient } from './client.ts';
 

@@ -3,7 +3,7 @@
  * (docs/operate/monitoring.md#alerts). Each export is the record of one call (see call.ts).
  */
 import { z } from 'zod';
-import { ALERT_FORMATS } from '../../core/model/upkeep.ts';
+import { ALERT_FORMATS } from '../../core/model/cluster/upkeep.ts';
 import { parseReceiver, receiverName } from '../resources/receiver.ts';
 import { upkeepChange } from '../resources/upkeep-change.ts';
 import type { Call } from './call.ts';

@@ -6,14 +6,14 @@
  */
 import { isCallId, RESULT_NOT_KEPT, type CallContent, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { hasRole, reaches } from '../../core/model/token.ts';
+import { hasRole, reaches } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { wholeContent } from '../../wire/call-json.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { UsageRow } from '../server/calls-backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, text, wholeNumber } from './http-input.ts';

@@ -3,11 +3,11 @@
  * was made through the API. audited.ts writes the rows. A token with a prefix sees only the rows of its
  * functions.
  */
-import type { AuditRecord } from '../../core/model/audit.ts';
-import { reaches } from '../../core/model/token.ts';
+import type { AuditRecord } from '../../core/model/cluster/audit.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call } from './call.ts';
 import { text, wholeNumber } from './http-input.ts';
 

@@ -2,10 +2,10 @@
  * The record (see call.ts) of the API call that summarizes asynchronous work: the functions with the most
  * waiting and running calls, and the triggers that fire next. It reads only the leader's memory.
  */
-import { reaches } from '../../core/model/token.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call } from './call.ts';
 import { text } from './http-input.ts';
 

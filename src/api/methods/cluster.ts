@@ -7,30 +7,30 @@
  */
 import { z } from 'zod';
 import { releaseOfVersion } from '../../core/model/capabilities.ts';
-import { earliest } from '../../core/model/process-info.ts';
-import { reaches } from '../../core/model/token.ts';
+import { earliest } from '../../core/model/messages/process-info.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { replicaId } from '../../lib/ids.ts';
 import { holdsWithin, within } from '../../lib/waiting.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { avoidedProblem, strandedProblem } from '../resources/avoided-problems.ts';
-import { heldProblem } from '../resources/held-problems.ts';
-import { certificateView, earliestInCluster } from '../resources/certificate-views.ts';
-import { dataPlaneView, reconstructionOf, workerView } from '../resources/cluster-views.ts';
-import { allScales, sumOf } from '../resources/function-views.ts';
-import { certificateProblems, listenerProblem, visibleRows } from '../resources/https-views.ts';
+import { avoidedProblem, strandedProblem } from '../resources/problems/avoided-problems.ts';
+import { heldProblem } from '../resources/problems/held-problems.ts';
+import { certificateView, earliestInCluster } from '../resources/views/certificate-views.ts';
+import { dataPlaneView, reconstructionOf, workerView } from '../resources/views/cluster-views.ts';
+import { allScales, sumOf } from '../resources/views/function-views.ts';
+import { certificateProblems, listenerProblem, visibleRows } from '../resources/views/https-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
-import { disksOf } from '../resources/disks.ts';
-import { FAILURE_KINDS, problemsOf } from '../resources/health.ts';
-import { findProblems, MAX_PROBLEMS } from '../resources/problems.ts';
-import { memoryProblems } from '../resources/memory-problems.ts';
-import { spreadProblem } from '../resources/spread-problems.ts';
-import { processProblem, withoutLogs } from '../resources/runs.ts';
+import { disksOf } from '../resources/problems/disks.ts';
+import { FAILURE_KINDS, problemsOf } from '../resources/problems/health.ts';
+import { findProblems, MAX_PROBLEMS } from '../resources/problems/problems.ts';
+import { memoryProblems } from '../resources/problems/memory-problems.ts';
+import { spreadProblem } from '../resources/problems/spread-problems.ts';
+import { processProblem, withoutLogs } from '../resources/views/runs.ts';
 import type { MemberView } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody } from './http-input.ts';
-import { volumeStatus } from '../resources/volumes.ts';
+import { volumeStatus } from '../resources/function-keys/volumes.ts';
 
 /** The time for which the status waits for a replica that does not respond to Raft. */
 const SILENT_REPLICA_MS = 100;

@@ -4,14 +4,14 @@
  */
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
-import { hasRole, reaches, type ApiToken } from '../../core/model/token.ts';
+import { hasRole, reaches, type ApiToken } from '../../core/model/cluster/token.ts';
 import { PROJECT_VARIABLE, projectFactsIn } from '../../lib/formats.ts';
 import { Slices } from '../../lib/slices.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { applicationUrls } from '../resources/application-urls.ts';
-import { allScales, callersOf, functionView, type ScaleOf } from '../resources/function-views.ts';
+import { applicationUrls } from '../resources/views/application-urls.ts';
+import { allScales, callersOf, functionView, type ScaleOf } from '../resources/views/function-views.ts';
 import { bytesOf, isPageFull, wantsPages } from '../resources/pages.ts';
-import { withoutLogs } from '../resources/runs.ts';
+import { withoutLogs } from '../resources/views/runs.ts';
 import type { CallContext } from './call.ts';
 
 /**

@@ -4,18 +4,18 @@
  * the backend makes the change. put-request.ts parses a deployment.
  */
 import { z } from 'zod';
-import { keptSettings } from '../../core/model/settings.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import { keptSettings } from '../../core/model/functions/settings.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { holdWarnings } from '../../core/triggers/changes.ts';
 import { functionUid, isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
-import { applicationUrls } from '../resources/application-urls.ts';
+import { applicationUrls } from '../resources/views/application-urls.ts';
 import { commitText } from '../resources/audit.ts';
 import { canaryView, parseSteps } from '../resources/canary.ts';
-import { documentFromWire, writtenToWire } from '../resources/document.ts';
+import { documentFromWire, writtenToWire } from '../resources/documents/document.ts';
 import {
   callersOf,
   changesOf,
@@ -28,13 +28,13 @@ import {
   trafficOf,
   urlsOf,
   type ScaleOf,
-} from '../resources/function-views.ts';
-import { certificateRowView, urlOfRoute, visibleRows } from '../resources/https-views.ts';
+} from '../resources/views/function-views.ts';
+import { certificateRowView, urlOfRoute, visibleRows } from '../resources/views/https-views.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { parseWrittenJson } from '../resources/json.ts';
+import { parseWrittenJson } from '../resources/documents/json.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
-import { runView, unknownRun } from '../resources/runs.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
+import { runView, unknownRun } from '../resources/views/runs.ts';
 import { demandTag } from '../resources/tags.ts';
 import type { RouteRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';

@@ -5,14 +5,14 @@
  * Operators make some of the calls with an API token. Hosts make those with `checksOwnCredential`: a new host
  * presents a join token, and a member presents its host secret or the receipt of its removal.
  */
-import { ROOT } from '../../core/model/token.ts';
+import { ROOT } from '../../core/model/cluster/token.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { hostAddress, hostKeys, publicAddressField } from '../resources/host-identity.ts';
 import { parseInitialHosts } from '../resources/initial-hosts.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { hashOfHostSecret, parseJoinTokenId } from '../resources/join-token.ts';
-import { forbidden } from '../resources/rights.ts';
+import { hashOfHostSecret, parseJoinTokenId } from '../resources/credentials/join-token.ts';
+import { forbidden } from '../resources/credentials/rights.ts';
 import type { HostAction } from '../server/backend.ts';
 import type { Call } from './call.ts';
 

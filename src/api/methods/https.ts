@@ -17,7 +17,7 @@ import {
   servedView,
   visibleRows,
   withChainWarnings,
-} from '../resources/https-views.ts';
+} from '../resources/views/https-views.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';

@@ -10,7 +10,7 @@ import { limits } from '../../lib/limits.ts';
 import { VOUCHER_HEADER } from '../../lib/voucher-header.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call, Header } from './call.ts';
 import { jsonBody } from './http-input.ts';
 

@@ -7,11 +7,11 @@ import { z } from 'zod';
 import { limits } from '../../lib/limits.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { isKeySecret, keyName, newKeySecret } from '../resources/key-secret.ts';
+import { isKeySecret, keyName, newKeySecret } from '../resources/credentials/key-secret.ts';
 import { pageOf } from '../resources/pages.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
-import { hashOfSecret } from '../resources/token-secret.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
+import { hashOfSecret } from '../resources/credentials/token-secret.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 

@@ -3,15 +3,21 @@
  * from the leader's memory. function-ranking.ts orders the functions, and metric-views.ts builds their rows.
  */
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { reaches } from '../../core/model/token.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { unknownFunction } from '../errors.ts';
-import { FUNCTION_STATES, groupOf, ranked, tokenOf, type Activities } from '../resources/function-ranking.ts';
+import {
+  FUNCTION_STATES,
+  groupOf,
+  ranked,
+  tokenOf,
+  type Activities,
+} from '../resources/views/function-ranking.ts';
 import { invalidField } from '../resources/invalid.ts';
-import { functionMetrics } from '../resources/metric-views.ts';
+import { functionMetrics } from '../resources/views/metric-views.ts';
 import { bytesOf } from '../resources/pages.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
 

@@ -4,11 +4,11 @@
  * together with a sequence number. Each export is the record of one call (see call.ts).
  */
 import { EVENT_KINDS, eventKindOf, isEventKind, type EventKind } from '../../core/leader/event-kinds.ts';
-import { exitCauseOf } from '../../core/model/exit.ts';
+import { exitCauseOf } from '../../core/model/messages/exit.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { allPages, bytesOf, pageOf } from '../resources/pages.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { EventCursor, EventView, MemberView } from '../server/backend.ts';
 import type { Call, CallContext, HttpRoute } from './call.ts';
 import { following } from './following.ts';

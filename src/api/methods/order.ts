@@ -7,7 +7,7 @@
 import { isLabel } from '../../lib/ids.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call } from './call.ts';
 
 export const beginCommand: Call<'beginCommand'> = {

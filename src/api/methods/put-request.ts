@@ -2,18 +2,18 @@
  * Validates the API's request for a deployment, and converts it to the backend's `PutRequest`, for the
  * handlers in functions.ts.
  */
-import { splitAddress } from '../../core/model/address.ts';
-import { presentKeys } from '../../core/model/set-keys.ts';
+import { splitAddress } from '../../core/model/functions/address.ts';
+import { presentKeys } from '../../core/model/functions/set-keys.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { parseAuthor } from '../resources/audit.ts';
 import { planOf } from '../resources/canary.ts';
-import { demandOnlySettings, documentFromWire } from '../resources/document.ts';
+import { demandOnlySettings, documentFromWire } from '../resources/documents/document.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
-import { parseFunctionDocument } from '../resources/spec.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
+import { parseFunctionDocument } from '../resources/documents/spec.ts';
 import type { PutRequest } from '../server/backend.ts';
 import type { CallContext } from './call.ts';
 import { withDeployedSecrets } from './secret-inputs.ts';

@@ -3,8 +3,8 @@
  * use together (docs/operate/users.md#quotas). Each export is the record of one call (see call.ts).
  */
 import { z } from 'zod';
-import { concerns, limitsText, RESOURCE_NAMES, type QuotaResource } from '../../core/model/quota.ts';
-import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { concerns, limitsText, RESOURCE_NAMES, type QuotaResource } from '../../core/model/cluster/quota.ts';
+import { reaches, type ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { parseLimits, parseQuotaPrefix } from '../resources/quota.ts';

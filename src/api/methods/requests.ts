@@ -6,7 +6,7 @@
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { checkedCallId } from '../resources/call-id.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call, HttpRoute } from './call.ts';
 import { following, parseCursor } from './following.ts';
 import { flag, repeated, text, wholeNumber } from './http-input.ts';

@@ -3,14 +3,14 @@
  * `view` token does not see the values of variables.
  */
 import type { FunctionSpec } from '../../core/model/function.ts';
-import { hasRole } from '../../core/model/token.ts';
+import { hasRole } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { unknownFunction } from '../errors.ts';
-import { comparedDocuments } from '../resources/compared-revisions.ts';
-import { reachedName } from '../resources/rights.ts';
-import { changedValues } from '../resources/spec-changes.ts';
-import { toFunctionDocument } from '../resources/spec.ts';
+import { comparedDocuments } from '../resources/documents/compared-revisions.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
+import { changedValues } from '../resources/documents/spec-changes.ts';
+import { toFunctionDocument } from '../resources/documents/spec.ts';
 import type { Call } from './call.ts';
 import { wholeNumber } from './http-input.ts';
 

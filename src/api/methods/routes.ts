@@ -2,9 +2,9 @@
  * The record (see call.ts) of the API call that lists host routes, the host names and paths that lead to
  * functions. No call sets them: a deployment does, with the key `routes`.
  */
-import { patternOf, splitRoute, type HostRoute } from '../../core/model/host-route.ts';
-import { reaches } from '../../core/model/token.ts';
-import { urlOfRoute } from '../resources/https-views.ts';
+import { patternOf, splitRoute, type HostRoute } from '../../core/model/functions/host-route.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
+import { urlOfRoute } from '../resources/views/https-views.ts';
 import { pageOf } from '../resources/pages.ts';
 import type { Call } from './call.ts';
 

@@ -5,15 +5,15 @@
  */
 import { z } from 'zod';
 import type { TaskRequest, TerminalSize } from '../../core/model/task.ts';
-import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { reaches, type ApiToken } from '../../core/model/cluster/token.ts';
 import { sandboxId, workerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { durationText } from '../../lib/quantities.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
-import { programOf, runView, unknownRun } from '../resources/runs.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
+import { programOf, runView, unknownRun } from '../resources/views/runs.ts';
 import type { Call } from './call.ts';
 import { flag, jsonBody, text } from './http-input.ts';
 import { DISCARDED } from '../../core/model/task.ts';

@@ -9,11 +9,11 @@ import {
   secretKeyProblem,
   type Secret,
   type SecretValue,
-} from '../../core/model/secret.ts';
+} from '../../core/model/functions/secret.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import { demandSecretSizes } from '../resources/secret-sizes.ts';
 import type { PutRequest } from '../server/backend.ts';
 import type { CallContext } from './call.ts';

@@ -4,15 +4,20 @@
  * contains a value. Each export is the record of one call (see call.ts).
  */
 import { z } from 'zod';
-import { differingKeys, findSecret, nextSecrets, type FunctionSecrets } from '../../core/model/secret.ts';
-import { reaches } from '../../core/model/token.ts';
+import {
+  differingKeys,
+  findSecret,
+  nextSecrets,
+  type FunctionSecrets,
+} from '../../core/model/functions/secret.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { limits } from '../../lib/limits.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import { secretWarnings } from '../resources/secret-warnings.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';

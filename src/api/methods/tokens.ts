@@ -4,12 +4,12 @@
  * (see call.ts).
  */
 import { z } from 'zod';
-import { ROLES, type ApiToken } from '../../core/model/token.ts';
+import { ROLES, type ApiToken } from '../../core/model/cluster/token.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { hashOfSecret, isSecret, newSecret } from '../resources/token-secret.ts';
-import { parseLifetime, parseToken, storedName } from '../resources/token.ts';
+import { hashOfSecret, isSecret, newSecret } from '../resources/credentials/token-secret.ts';
+import { parseLifetime, parseToken, storedName } from '../resources/credentials/token.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 

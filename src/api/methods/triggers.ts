@@ -4,12 +4,12 @@
  * them: a deployment does, with the key `triggers`.
  */
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { isSchedule } from '../../core/model/trigger.ts';
+import { isSchedule } from '../../core/model/functions/trigger.ts';
 import type { StreamStart } from '../../core/triggers/position.ts';
 import { unknownFunction } from '../errors.ts';
 import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
-import { reachedName } from '../resources/rights.ts';
+import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call } from './call.ts';
 import { text, wholeNumber } from './http-input.ts';
 

@@ -3,10 +3,10 @@
  * no new sandboxes, and a drain also moves its present ones to other workers. Each export is the record of
  * one call (see call.ts).
  */
-import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { reaches, type ApiToken } from '../../core/model/cluster/token.ts';
 import { workerId } from '../../lib/ids.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
-import { sandboxView, workerView } from '../resources/cluster-views.ts';
+import { sandboxView, workerView } from '../resources/views/cluster-views.ts';
 import { pageById } from '../resources/pages.ts';
 import type { Call } from './call.ts';
 

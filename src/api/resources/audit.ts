@@ -3,7 +3,7 @@
  * commit and message, and the records of the audit list. The API's handlers, the control plane and the
  * command line use it.
  */
-import type { AuditRecord, Author } from '../../core/model/audit.ts';
+import type { AuditRecord, Author } from '../../core/model/cluster/audit.ts';
 import { limits } from '../../lib/limits.ts';
 import { invalidField } from './invalid.ts';
 

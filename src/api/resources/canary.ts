@@ -3,7 +3,7 @@
  * traffic rises in steps, and which is rolled back if the new revision fails. The handlers and the command
  * line share these parsers.
  */
-import type { CanaryPlan } from '../../core/model/canary.ts';
+import type { CanaryPlan } from '../../core/model/functions/canary.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';

@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, createPublicKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
-import { keyHashesOf, type HostKeys, type ProcessKey } from '../../core/model/host.ts';
+import { keyHashesOf, type HostKeys, type ProcessKey } from '../../core/model/cluster/host.ts';
 import { DEFAULT_DOMAIN, withoutBrackets } from '../../lib/host-port.ts';
 import type { AuthorityText, PerProcess } from '../../ports/host-crypto.ts';
 import { dateProblem, keyHashOf } from '../../tls/certificate.ts';

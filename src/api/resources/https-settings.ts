@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { isPublicAuthority } from '../../core/https/public-authorities.ts';
-import type { Hsts } from '../../core/model/https.ts';
+import type { Hsts } from '../../core/model/cluster/https.ts';
 import { hostAndPort, joinHostPort, withoutBrackets } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import { isMap } from '../../lib/objects.ts';

@@ -2,7 +2,7 @@
  * Validates the request of `InitHosts`, the call that creates a cluster's table of hosts, with its authority
  * and its credentials. Errors never quote a secret.
  */
-import { keyHashesOf } from '../../core/model/host.ts';
+import { keyHashesOf } from '../../core/model/cluster/host.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { InitialHost, InitialHosts } from '../server/backend.ts';
@@ -14,7 +14,7 @@ import {
   publicAddressField,
 } from './host-identity.ts';
 import { invalidField } from './invalid.ts';
-import { hashOfHostSecret } from './join-token.ts';
+import { hashOfHostSecret } from './credentials/join-token.ts';
 
 const DAY_MS = 86_400_000;
 const DEFAULT_LIFETIME_MS = 90 * DAY_MS;

@@ -9,10 +9,10 @@ import {
   RESOURCE_NAMES,
   type QuotaLimits,
   type QuotaResource,
-} from '../../core/model/quota.ts';
+} from '../../core/model/cluster/quota.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { invalidField } from './invalid.ts';
-import { parsePrefix } from './token.ts';
+import { parsePrefix } from './credentials/token.ts';
 
 /** The API's field for each resource, and its highest limit. */
 const FIELDS = {

@@ -3,7 +3,7 @@
  * instead. The API's calls that add or restore one use it. The URL is a secret, so no error quotes a value
  * that could be it.
  */
-import { ALERT_FORMATS, type Receiver } from '../../core/model/upkeep.ts';
+import { ALERT_FORMATS, type Receiver } from '../../core/model/cluster/upkeep.ts';
 import { isLabel } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';

@@ -3,7 +3,7 @@
  * a recent commit index, and a random text that the client chooses.
  */
 import type { RequestId } from '../../core/model/metadata.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { invalidField } from './invalid.ts';
 
 /**

@@ -2,7 +2,7 @@
  * Checks the number and the sizes of the secrets in one request. The API's handlers call it, and so does the
  * command line, because a replica does not read an oversized message.
  */
-import type { SecretValue } from '../../core/model/secret.ts';
+import type { SecretValue } from '../../core/model/functions/secret.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 

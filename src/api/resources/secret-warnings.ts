@@ -3,8 +3,8 @@
  * for secrets put them into their reply. No warning contains a value.
  */
 import { isInUse, type FunctionRecord } from '../../core/model/function.ts';
-import { isCommonWord } from '../../core/model/secret-words.ts';
-import { findSecret, type Secret, type SecretValue } from '../../core/model/secret.ts';
+import { isCommonWord } from '../../core/model/functions/secret-words.ts';
+import { findSecret, type Secret, type SecretValue } from '../../core/model/functions/secret.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 

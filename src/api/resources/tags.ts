@@ -2,7 +2,7 @@
  * Validates tags, for deployments, changes of traffic and restores. A tag is a name under which one revision
  * can be called directly, as `NAME--TAG`.
  */
-import { isTag, joinAddress } from '../../core/model/address.ts';
+import { isTag, joinAddress } from '../../core/model/functions/address.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
 import { invalidField } from './invalid.ts';
 

@@ -10,10 +10,10 @@ import {
   type BackupSchedule,
   type Receiver,
   type UpkeepEdit,
-} from '../../core/model/upkeep.ts';
+} from '../../core/model/cluster/upkeep.ts';
 import type { CallContext } from '../methods/call.ts';
 import type { UpkeepChange } from '../server/upkeep-backend.ts';
-import { parseSchedule } from './backup-schedule.ts';
+import { parseSchedule } from './backups/backup-schedule.ts';
 import { invalidField } from './invalid.ts';
 import { parseReceiver } from './receiver.ts';
 import { keysOfReplicas } from './replica-keys.ts';

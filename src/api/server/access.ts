@@ -8,7 +8,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';
-import { isSecret } from '../resources/token-secret.ts';
+import { isSecret } from '../resources/credentials/token-secret.ts';
 import type { TokenBackend } from './backend.ts';
 import { unauthorized } from '../errors.ts';
 import { isLoopbackHost } from './origins.ts';

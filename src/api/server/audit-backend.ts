@@ -2,7 +2,7 @@
  * The part of the API's backend (backend.ts) that writes the audit list, the record of changes made through
  * the API. audited.ts calls it on the leader, and control-plane/access/audit.ts implements it.
  */
-import type { AuditedChange } from '../../core/model/audit.ts';
+import type { AuditedChange } from '../../core/model/cluster/audit.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 
 export interface AuditedCall {

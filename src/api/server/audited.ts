@@ -6,7 +6,7 @@
  * The row of a mutation is prepared before the handler runs, so that its command carries the row into the
  * log. For other calls, the row is added afterwards.
  */
-import type { AuditedChange } from '../../core/model/audit.ts';
+import type { AuditedChange } from '../../core/model/cluster/audit.ts';
 import { limits } from '../../lib/limits.ts';
 import type { AuditWords, CallContext } from '../methods/call.ts';
 import { callOf, changesCluster } from '../methods/index.ts';

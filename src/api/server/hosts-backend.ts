@@ -5,9 +5,9 @@
  * refuses their calls with BatonError `unsupported`.
  */
 import type { Applicant } from '../../core/hosts/admission.ts';
-import type { HostKeys } from '../../core/model/host.ts';
+import type { HostKeys } from '../../core/model/cluster/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import type { AuthorityText } from '../../ports/host-crypto.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 

@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls';
 import { pipeline } from 'node:stream/promises';
 import { Readable } from 'node:stream';
 import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
-import { expirySeries } from '../../core/model/process-info.ts';
+import { expirySeries } from '../../core/model/messages/process-info.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
@@ -29,7 +29,7 @@ import {
 import type { ControlPlaneBackend } from './backend.ts';
 import { isDashboardRequest, sendDashboard } from '../dashboard/files.ts';
 import { certificateRefused } from '../grpc-tls.ts';
-import { parseParts } from '../resources/parts.ts';
+import { parseParts } from '../resources/documents/parts.ts';
 import { StatusSeries } from './metrics.ts';
 import { sendDownload, sendJsonLines } from './http-streams.ts';
 import { demandArtifact, requestDeadline, uploadOf } from './http-upload.ts';
@@ -40,7 +40,7 @@ import type { StreamMethod, UnaryMethod, UploadMethod } from '../methods/types.t
 import { readJson, sendError, sendJson } from './http-json.ts';
 import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts';
 import type { ApiService } from './service.ts';
-import type { ProcessFacts } from '../../core/model/process-info.ts';
+import type { ProcessFacts } from '../../core/model/messages/process-info.ts';
 
 /** An upload without a length goes to another replica unless this one has room for this size. */
 const ASSUMED_UPLOAD_BYTES = 67_108_864;

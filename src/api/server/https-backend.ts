@@ -5,9 +5,9 @@
  */
 import type { CertificateRow } from '../../core/https/states.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
-import type { AcmeAccount, AcmeOptions, Certificate, Chain } from '../../core/model/https.ts';
+import type { AcmeAccount, AcmeOptions, Certificate, Chain } from '../../core/model/cluster/https.ts';
 import type { EditHttps, RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 
 export interface HttpsChange {

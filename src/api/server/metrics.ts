@@ -6,7 +6,7 @@
 import { isBatonError } from '../../lib/errors.ts';
 import { byLabel, family, type Sample } from '../../lib/exposition.ts';
 import type { ClusterStatus } from '../../wire/gen/baton/api/v1/api.ts';
-import { clusterExpirySeries } from '../resources/certificate-views.ts';
+import { clusterExpirySeries } from '../resources/views/certificate-views.ts';
 import type { ControlPlaneBackend } from './backend.ts';
 import type { ApiService } from './service.ts';
 import type { CountedProblems } from './upkeep-backend.ts';

@@ -5,7 +5,7 @@
 import { BatonService } from '../../wire/gen/baton/api/v1/api.ts';
 import { callOf } from '../methods/index.ts';
 import { ERROR_CODES } from '../errors.ts';
-import { functionDocumentSchema } from '../resources/spec.ts';
+import { functionDocumentSchema } from '../resources/documents/spec.ts';
 import { routes, type Route } from './http-routes.ts';
 import { JSON_LINES } from './http-streams.ts';
 import { reference, ReplySchemas } from './reply-schemas.ts';

@@ -3,8 +3,8 @@
  * prefix. control-plane/access/quotas.ts implements it on the leader.
  */
 import type { DeleteQuota, PutQuota } from '../../core/model/metadata.ts';
-import type { Quota, QuotaLimits } from '../../core/model/quota.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { Quota, QuotaLimits } from '../../core/model/cluster/quota.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 
 export interface QuotaView extends Quota {
   readonly used: Required<QuotaLimits>;

@@ -6,7 +6,7 @@
 import type { RunRow } from '../../core/leader/types.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 import type { TaskReply, TaskRequest, TerminalSize } from '../../core/model/task.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 
 export interface RunRequest {

@@ -4,8 +4,8 @@
  * to which alerts are sent.
  */
 import type { RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
-import type { BackupSchedule, Receiver } from '../../core/model/upkeep.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
+import type { BackupSchedule, Receiver } from '../../core/model/cluster/upkeep.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 
 export interface UpkeepChange {

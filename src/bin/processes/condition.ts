@@ -2,7 +2,12 @@
 import { hostname } from 'node:os';
 import { backgroundClock, systemClock } from '../../os/clock.ts';
 import { TimedDiskProbe } from '../../adapters/system/disk-probe.ts';
-import { NO_DISK_USE, type Condition, type Fault, type StoredBytes } from '../../core/model/condition.ts';
+import {
+  NO_DISK_USE,
+  type Condition,
+  type Fault,
+  type StoredBytes,
+} from '../../core/model/messages/condition.ts';
 import { limits } from '../../lib/limits.ts';
 import { DiskTester } from '../../os/disk.ts';
 

@@ -24,7 +24,7 @@ import {
   type ControlPlanePorts,
 } from '../../control-plane/config.ts';
 import { ControlPlane } from '../../control-plane/control-plane.ts';
-import type { ProcessFacts } from '../../core/model/process-info.ts';
+import type { ProcessFacts } from '../../core/model/messages/process-info.ts';
 import { limits } from '../../lib/limits.ts';
 import type { HostCrypto } from '../../ports/host-crypto.ts';
 import type { Logger } from '../../ports/system.ts';

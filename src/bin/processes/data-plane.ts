@@ -1,7 +1,7 @@
 /** One data plane as a process. */
 import { join } from 'node:path';
 import { hostId } from '../../adapters/system/host-id.ts';
-import { JailAddresses } from '../../sandbox/jail/jail-addresses.ts';
+import { JailAddresses } from '../../sandbox/jail/network/jail-addresses.ts';
 import { SocketFront } from '../../proxy/server/front.ts';
 import { Certificates } from '../../proxy/server/tls.ts';
 import { SocketUpstream } from '../../proxy/client/upstream.ts';

@@ -10,7 +10,7 @@ import {
   type Finding,
   type HostOptions,
   type HostReport,
-} from '../../sandbox/jail/host.ts';
+} from '../../sandbox/jail/checks/host.ts';
 import { Context } from '../../cli/context.ts';
 import { usage } from '../../cli/arguments/flags.ts';
 import { hostWarnings } from '../../cli/warnings/host-exposure.ts';

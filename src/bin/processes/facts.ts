@@ -1,6 +1,10 @@
 /** The version of this process, and the certificates that it uses now. */
 import type { X509Certificate } from 'node:crypto';
-import type { CertificateExpiry, CertificateKind, ProcessFacts } from '../../core/model/process-info.ts';
+import type {
+  CertificateExpiry,
+  CertificateKind,
+  ProcessFacts,
+} from '../../core/model/messages/process-info.ts';
 import { commonNameOf, dateProblem, warnMsOf } from '../../tls/certificate.ts';
 import type { Identity } from '../../tls/identity.ts';
 import { batonVersion } from '../version.ts';
@@ -36,7 +40,8 @@ export function processFacts({ identity, callers, nats, condition }: FactSources
     ],
     expiryProblem() {
       const forCallers = callers?.() ?? [];
-      // All data planes have the same certificates for callers: one expired host name must not take the others out of service.
+      // All data planes have the same certificates for callers: one expired host name must not take the
+      // others out of service.
       const expired =
         identity?.chain.find(hasExpired) ?? (forCallers.every(hasExpired) ? forCallers[0] : undefined);
       return expired && dateProblem(expired);

@@ -6,10 +6,10 @@ import {
   notIsolated,
   stemCellFault,
   type HostOptions,
-} from '../../sandbox/jail/host.ts';
-import { NetworkWatch } from '../../sandbox/jail/network-watch.ts';
+} from '../../sandbox/jail/checks/host.ts';
+import { NetworkWatch } from '../../sandbox/jail/network/watch.ts';
 import type { WorkerFile } from '../../config/worker.ts';
-import type { Fault } from '../../core/model/condition.ts';
+import type { Fault } from '../../core/model/messages/condition.ts';
 import { opensAnyPort } from '../../lib/host-ports.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Logger } from '../../ports/system.ts';

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { secretOpener } from '../../adapters/secret-crypto/secret-crypto.ts';
 import { FileTable } from '../../adapters/table-file/file.ts';
-import { CertificateIndex } from '../../core/model/certificate-index.ts';
-import type { ServedCertificate } from '../../core/model/https.ts';
+import { CertificateIndex } from '../../core/model/cluster/certificate-index.ts';
+import type { ServedCertificate } from '../../core/model/cluster/https.ts';
 import { listenProblem } from '../../os/port-owner.ts';
 import type { PublicFront } from '../../ports/public-front.ts';
 import { SocketFront, type FrontOptions } from '../../proxy/server/front.ts';

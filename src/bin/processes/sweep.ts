@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { systemClock } from '../../os/clock.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import { CGROUPS } from '../../sandbox/jail/cgroup-home.ts';
-import { stopForwarding } from '../../sandbox/jail/network-forwarding.ts';
-import { cgroupMembers, removeCgroup } from '../../sandbox/process/cgroup.ts';
+import { stopForwarding } from '../../sandbox/jail/network/forwarding.ts';
+import { cgroupMembers, removeCgroup } from '../../sandbox/process/memory/cgroup.ts';
 import { Guardian, killOne } from '../../sandbox/process/guardian.ts';
 
 const REMOVAL_MS = 5_000;

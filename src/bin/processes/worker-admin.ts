@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { Listen } from '../../config/common.ts';
-import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
+import { expirySeries, type ProcessFacts } from '../../core/model/messages/process-info.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { METRICS_CONTENT_TYPE, processSeries } from '../../lib/exposition.ts';
 import { listenProblem } from '../../os/port-owner.ts';

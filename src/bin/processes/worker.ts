@@ -9,7 +9,7 @@ import { JAIL_USERS } from '../../sandbox/jail/jail-users.ts';
 import { natsBus } from '../../adapters/nats/nats-bus.ts';
 import { listenForProbes } from '../../sandbox/process/probe-listener.ts';
 import { processDriver } from '../../sandbox/process/process-driver.ts';
-import { workerMemory } from '../../sandbox/process/worker-memory.ts';
+import { workerMemory } from '../../sandbox/process/memory/worker-memory.ts';
 import { simulatedHttpServer } from '../../sandbox/simulated/http-server.ts';
 import { LoopbackServer } from '../../sandbox/simulated/loopback-server.ts';
 import { SimulatedDriver, type SimulatedServer } from '../../sandbox/simulated/simulated.ts';

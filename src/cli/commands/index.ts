@@ -1,25 +1,25 @@
 /** The commands for users. */
 import type { UserCommand } from '../user-command.ts';
-import { addAlertCommands } from './alerts.ts';
-import { addBackupCommands } from './backup.ts';
-import { addScheduledBackupCommands } from './backups.ts';
-import { addClusterCommands } from './cluster.ts';
+import { addAlertCommands } from './operate/alerts.ts';
+import { addBackupCommands } from './operate/backup.ts';
+import { addScheduledBackupCommands } from './operate/backups.ts';
+import { addClusterCommands } from './hosts/cluster.ts';
 import { addCompletionCommands } from './completion.ts';
 import { addContextCommands } from './contexts.ts';
-import { addDashboardCommand } from './dashboard.ts';
-import { addFunctionCommands } from './functions.ts';
-import { addGenerateCommands } from './generate.ts';
-import { addHostCommands } from './host.ts';
-import { addHttpsCommands } from './https.ts';
-import { addInspectCommands } from './inspect.ts';
-import { addKeyCommands } from './key.ts';
+import { addDashboardCommand } from './inspect/dashboard.ts';
+import { addFunctionCommands } from './functions/functions.ts';
+import { addGenerateCommands } from './hosts/generate.ts';
+import { addHostCommands } from './hosts/host.ts';
+import { addHttpsCommands } from './operate/https.ts';
+import { addInspectCommands } from './inspect/inspect.ts';
+import { addKeyCommands } from './functions/key.ts';
 import { addLoginCommand } from './login.ts';
-import { addOperateCommands } from './operate.ts';
+import { addOperateCommands } from './operate/operate.ts';
 import { addOtherWords } from './other-words.ts';
-import { addQuotaCommands } from './quota.ts';
-import { addSecretCommands } from './secret.ts';
-import { addTokenCommands } from './token.ts';
-import { addVolumeCommands } from './volume.ts';
+import { addQuotaCommands } from './operate/quota.ts';
+import { addSecretCommands } from './functions/secret.ts';
+import { addTokenCommands } from './operate/token.ts';
+import { addVolumeCommands } from './operate/volume.ts';
 
 /** @param self argv that runs this program again */
 export function addPeoplesCommands(program: UserCommand, self: readonly string[]): void {

@@ -1,4 +1,4 @@
-import { KIND_ALIASES } from '../commands/kinds.ts';
+import { KIND_ALIASES } from '../commands/inspect/kinds.ts';
 import {
   allCommands,
   wordOf,

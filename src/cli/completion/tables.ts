@@ -1,6 +1,6 @@
 /** Lookup functions for the bash and zsh scripts, in syntax that both shells accept. */
 import { shellQuoted } from '../../lib/text.ts';
-import { KIND_ALIASES } from '../commands/kinds.ts';
+import { KIND_ALIASES } from '../commands/inspect/kinds.ts';
 import {
   allCommands,
   NAME_KINDS,

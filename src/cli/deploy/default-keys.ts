@@ -4,7 +4,7 @@
  * put-code.ts print the notices.
  */
 import type { ApiClient, FunctionMessage } from '../../api/client/client.ts';
-import { currentFunction } from '../commands/current.ts';
+import { currentFunction } from '../commands/functions/current.ts';
 
 /**
  * Returns a notice if the deployed function does not have `bufferBodyMiB` yet. Call it only for a document to

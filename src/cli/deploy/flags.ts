@@ -1,6 +1,6 @@
 /**
- * Defines the flags of `baton deploy` (commands/deploy.ts). The flags for settings and builds, which `baton
- * dev` shares, come from setting-flags.ts and build-keys.ts.
+ * Defines the flags of `baton deploy` (commands/functions/deploy.ts). The flags for settings and builds,
+ * which `baton dev` shares, come from setting-flags.ts and build-keys.ts.
  */
 import { messageOption } from './authorship.ts';
 import { addBuildOptions, type BuildFlags } from './project/build-keys.ts';
@@ -8,7 +8,7 @@ import { percentage, wholeNumber } from '../arguments/flags.ts';
 import { PLATFORM_HELP } from '../../packaging/images/platform.ts';
 import { addSettingOptions, type SettingFlags } from './project/setting-flags.ts';
 import type { UserCommand } from '../user-command.ts';
-import { addCanaryOptions } from '../commands/canary.ts';
+import { addCanaryOptions } from '../commands/functions/canary.ts';
 import { addPreviewOptions, type PreviewFlags } from './preview/preview-flags.ts';
 import type { PutFlags } from './put-functions.ts';
 

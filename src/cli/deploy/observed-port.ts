@@ -11,7 +11,7 @@ import type { Packaged } from '../../packaging/packaged.ts';
 import { LISTEN_ON_PORT } from '../../packaging/node/listen-on-port.ts';
 import { observedPort } from '../../images/port-choice.ts';
 import type { Context } from '../context.ts';
-import { currentFunction } from '../commands/current.ts';
+import { currentFunction } from '../commands/functions/current.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 

@@ -5,7 +5,7 @@
  */
 import type { ApiClient } from '../../api/client/client.ts';
 import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { oneInstanceNotice } from '../../config/volumes.ts';
 import { withoutFormatKeys } from './project/format-keys.ts';
 import type { Layered } from './layers/described.ts';

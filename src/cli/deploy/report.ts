@@ -22,11 +22,11 @@ import {
   versionText,
   warnLaggards,
   tellWarnings,
-} from '../commands/answers.ts';
-import { demandCompleted, followCanaries } from '../commands/canary.ts';
+} from '../commands/functions/answers.ts';
+import { demandCompleted, followCanaries } from '../commands/functions/canary.ts';
 import type { Deployed, PutFlags } from './put-functions.ts';
-import { certificateLines } from '../commands/https.ts';
-import { triggerLines } from '../commands/trigger.ts';
+import { certificateLines } from '../commands/operate/https.ts';
+import { triggerLines } from '../commands/functions/trigger.ts';
 import { tellHints } from '../warnings/hints.ts';
 import type { Hints } from '../../packaging/kinds/hints.ts';
 import type { DeployFlags } from './flags.ts';

@@ -9,7 +9,7 @@ import { glibcMinor, type Libraries, type Machine } from '../../lib/machine.ts';
 import { OWN_PLATFORM, thisMachine } from '../../os/machine.ts';
 import { platformOf } from '../../packaging/images/platform.ts';
 import type { Surroundings } from '../../packaging/kinds/project.ts';
-import { currentFunction } from '../commands/current.ts';
+import { currentFunction } from '../commands/functions/current.ts';
 import type { Context } from '../context.ts';
 import type { Described } from './project/functions-file.ts';
 import { merge } from './layers/merge.ts';

@@ -1,6 +1,6 @@
 /** The table of volumes, and the notices that state what depends on them. */
 import type { ApiClient, ClusterStatus } from '../../api/client/client.ts';
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { mountOf, volumeNames } from '../../config/volumes.ts';
 import { sizeText } from '../../lib/quantities.ts';
 import { listed } from '../../packaging/files/file-choice.ts';

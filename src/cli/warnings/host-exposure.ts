@@ -1,5 +1,5 @@
 /** The warnings of `baton doctor` about a host's public addresses. */
-import { exposureWarnings } from '../../hosting/host/exposure.ts';
+import { exposureWarnings } from '../../hosting/host/setup/exposure.ts';
 import { hostPaths } from '../../hosting/host/paths.ts';
 import { recordFile } from '../../hosting/host/record.ts';
 import { thisMachine } from '../../hosting/provision/host.ts';

@@ -1,6 +1,6 @@
 /** Warns about an application that will not work at its first URL, and gives the value or the command that it lacks. */
 import type { PutFunctionReply } from '../../api/client/client.ts';
-import type { HostSettings } from '../../packaging/builds/django.ts';
+import type { HostSettings } from '../../packaging/builds/python/django.ts';
 import type { DomainPattern } from '../../packaging/node/astro.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { hostUrl } from '../connection/host-url.ts';

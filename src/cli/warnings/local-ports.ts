@@ -1,6 +1,6 @@
 /** Warns of variables that name a port on localhost which a function's jail will not reach. */
 import type { ApiClient } from '../../api/client/client.ts';
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { hostPortsFrom, howToOpen, opensPort } from '../../lib/host-ports.ts';
 import { printable } from '../terminal/terminal.ts';

@@ -1,6 +1,6 @@
 /** Warns of `async.onSuccess` and `async.onFailure` that name no function. */
 import type { ApiClient } from '../../api/client/client.ts';
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { isBatonError } from '../../lib/errors.ts';
 
 /**

@@ -1,9 +1,9 @@
 /** Notices for a deployment: those of its packaging, and warnings about settings that may not have the intended effect. */
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { isLambdaImage, LAMBDA_IMAGE_HINT } from '../../packaging/formats/start-failures.ts';
 import type { Packaged } from '../../packaging/packaged.ts';
 import { portWarning } from '../../images/port-choice.ts';
-import { settingWarnings, variableWarnings } from '../../api/resources/spec-warnings.ts';
+import { settingWarnings, variableWarnings } from '../../api/resources/documents/spec-warnings.ts';
 
 /** @param document valid and complete */
 export function noticesOf(document: unknown, packaged: Packaged | undefined): readonly string[] {

@@ -1,7 +1,7 @@
 /** A file defines all variables of its function, so deploying it drops those that a flag has set, such as passwords. */
 import type { FunctionMessage } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { keysText } from '../commands/answers.ts';
+import { keysText } from '../commands/functions/answers.ts';
 import type { Context } from '../context.ts';
 import type { Change } from '../deploy/project/settings.ts';
 

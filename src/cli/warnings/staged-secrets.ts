@@ -5,9 +5,9 @@ import {
   type ApiClient,
   type FunctionMessage,
 } from '../../api/client/client.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { BatonError } from '../../lib/errors.ts';
-import { keysText } from '../commands/answers.ts';
+import { keysText } from '../commands/functions/answers.ts';
 import type { Context } from '../context.ts';
 
 const CODE_KEY = /^(?:artifact|runtime|entry|command|args|secrets|env\..+)$/;

@@ -1,8 +1,8 @@
 /** Warnings about variables that conflict with the function's present state. They show no value: it may be a secret. */
 import type { ApiClient } from '../../api/client/client.ts';
-import { parseFunctionDocument } from '../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import type { Implied } from '../../packaging/formats/keys.ts';
-import { currentFunction } from '../commands/current.ts';
+import { currentFunction } from '../commands/functions/current.ts';
 import { keysAtDeployment } from '../deploy/project/required-secrets.ts';
 
 /** For variables that lose their value, or that a later secret hides. @param document valid and complete */

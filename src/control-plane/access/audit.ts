@@ -5,11 +5,11 @@
  * together. Other changes get a command of their own once they are made.
  */
 import { clipped } from '../../api/resources/audit.ts';
-import { auditedKeys } from '../../api/resources/audited-keys.ts';
+import { auditedKeys } from '../../api/resources/documents/audited-keys.ts';
 import type { AuditBackend, AuditedCall } from '../../api/server/audit-backend.ts';
-import { isSameChange, type AuditedChange, type AuditRecord } from '../../core/model/audit.ts';
+import { isSameChange, type AuditedChange, type AuditRecord } from '../../core/model/cluster/audit.ts';
 import type { Audited, ProposedCommand, PutFunction, RequestId } from '../../core/model/metadata.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ControlPlanePorts } from '../config.ts';

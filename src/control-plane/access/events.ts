@@ -3,7 +3,7 @@
  * an API token or a quota. `baton events` shows them.
  */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
-import { limitsText } from '../../core/model/quota.ts';
+import { limitsText } from '../../core/model/cluster/quota.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import type { LeaderService } from '../leader/service.ts';
 

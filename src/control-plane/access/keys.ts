@@ -5,7 +5,7 @@
  */
 import type { KeyBackend } from '../../api/server/backend.ts';
 import type { CreateKey, MetadataOutcome, RevokeKey } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { functionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

@@ -2,10 +2,10 @@
  * The part of the API's backend that creates, finds and revokes named API tokens. The replicated state has
  * only the hash of each token's secret, by which the API's service looks it up.
  */
-import { demandNoLaterExpiry, demandUnexpired } from '../../api/resources/rights.ts';
+import { demandNoLaterExpiry, demandUnexpired } from '../../api/resources/credentials/rights.ts';
 import type { NewToken, TokenBackend } from '../../api/server/backend.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';
 import type { Clock } from '../../ports/system.ts';

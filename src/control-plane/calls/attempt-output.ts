@@ -4,7 +4,7 @@
  * here. The lines are stored with the dead letter.
  */
 import { uidOfCall, type AttemptOutput, type OutputRequest } from '../../core/model/call.ts';
-import { NO_FILTER } from '../../core/model/query.ts';
+import { NO_FILTER } from '../../core/model/messages/query.ts';
 import type { DataPlaneId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { sleep } from '../../lib/waiting.ts';

@@ -20,7 +20,7 @@ import {
   type CallsReport,
 } from '../../core/model/call.ts';
 import { mainRevision, type FunctionRecord } from '../../core/model/function.ts';
-import { dataPlanesOf } from '../../core/model/host.ts';
+import { dataPlanesOf } from '../../core/model/cluster/host.ts';
 import { explain } from '../../lib/errors.ts';
 import type { DataPlaneId, FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { encodeCallOrders } from '../../wire/call-codec.ts';

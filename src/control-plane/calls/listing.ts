@@ -7,7 +7,7 @@ import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts'
 import type { CallRecords } from '../../calls/records.ts';
 import { isExpired } from '../../core/calls/transitions.ts';
 import { uidOfCall, type CallHead, type CallState } from '../../core/model/call.ts';
-import { reaches } from '../../core/model/token.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
 import type { CallIndex } from './call-index.ts';

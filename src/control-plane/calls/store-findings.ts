@@ -4,7 +4,7 @@
  * servers may each have a copy.
  */
 import type { QueueState } from '../../api/server/calls-backend.ts';
-import type { StorageFault } from '../../lib/jetstream-health.ts';
+import type { StorageFault } from '../../lib/nats/jetstream-health.ts';
 import type { StoreInfo } from '../../ports/call-store.ts';
 import { REWOUND, type StoreFindings } from './store-watch.ts';
 

@@ -10,9 +10,9 @@
  *        cut off.
  */
 import { isFull, type CallRecords } from '../../calls/records.ts';
-import { natsServerOf } from '../../core/model/host.ts';
+import { natsServerOf } from '../../core/model/cluster/host.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
-import { ABSENT_SEQ, removalFaultOf, type StorageFault } from '../../lib/jetstream-health.ts';
+import { ABSENT_SEQ, removalFaultOf, type StorageFault } from '../../lib/nats/jetstream-health.ts';
 import type { Timer } from '../../ports/system.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { StoreLeader } from './store-leader.ts';

@@ -1,7 +1,7 @@
 /**
  * Refuses a deployment whose trial or release command has written a SQLite database outside its volumes.
  * Each of its sandboxes would acknowledge rows, and discard them when it stops. The worker decides which
- * files are certain to be such databases (sandbox/process/written-files.ts).
+ * files are certain to be such databases (sandbox/process/inspection/written-files.ts).
  *
  * With `stopFirst`, the trial stops the serving sandbox, so its refusal would come too late for that sandbox's
  * rows. There, the databases of the serving sandbox refuse the deployment before the trial.
@@ -9,8 +9,8 @@
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
 import { isInUse, type FunctionRecord, type SandboxSpec } from '../../core/model/function.ts';
-import { excludeEachOther } from '../../core/model/one-instance.ts';
-import { settingsAfter } from '../../core/model/settings.ts';
+import { excludeEachOther } from '../../core/model/functions/one-instance.ts';
+import { settingsAfter } from '../../core/model/functions/settings.ts';
 import {
   flagOf,
   isMountedAt,
@@ -19,7 +19,7 @@ import {
   writableMounts,
   type VolumeMount,
   type WrittenFile,
-} from '../../core/model/volume.ts';
+} from '../../core/model/functions/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Replica } from '../replica.ts';
 import { untilReconstructed } from '../tasks/start-once.ts';

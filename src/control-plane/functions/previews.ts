@@ -5,9 +5,9 @@
  */
 import { invalidField } from '../../api/resources/invalid.ts';
 import type { Applied, MetadataState } from '../../core/metadata/metadata-state.ts';
-import { joinAddress, splitAddress } from '../../core/model/address.ts';
+import { joinAddress, splitAddress } from '../../core/model/functions/address.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import type { FunctionSettings } from '../../core/model/settings.ts';
+import type { FunctionSettings } from '../../core/model/functions/settings.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Timer } from '../../ports/system.ts';

@@ -8,7 +8,12 @@ import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
 import { percentOf, type FunctionRecord, type Revision } from '../../core/model/function.ts';
 import type { RouteFunction } from '../../core/model/metadata.ts';
-import { asDeclared, excludeEachOther, isDerived, unsharedVolumes } from '../../core/model/one-instance.ts';
+import {
+  asDeclared,
+  excludeEachOther,
+  isDerived,
+  unsharedVolumes,
+} from '../../core/model/functions/one-instance.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { Leadership } from '../leader/leadership.ts';
 

@@ -14,7 +14,13 @@ import {
   type FunctionRecord,
   type Revision,
 } from '../../core/model/function.ts';
-import { flagOf, mountsOf, volumeNames, writableMounts, type VolumeMount } from '../../core/model/volume.ts';
+import {
+  flagOf,
+  mountsOf,
+  volumeNames,
+  writableMounts,
+  type VolumeMount,
+} from '../../core/model/functions/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
 
 /** A revision that would gain callers, and the volumes that they would lose. */

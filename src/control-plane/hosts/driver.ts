@@ -29,8 +29,8 @@ import {
   type Host,
   type HostsCluster,
   type RemovedHost,
-} from '../../core/model/host.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+} from '../../core/model/cluster/host.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { explain, isBatonError, withoutHint } from '../../lib/errors.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
 import type { Timer } from '../../ports/system.ts';

@@ -6,8 +6,8 @@
  */
 import { decideVolumes } from '../../core/hosts/ephemeral.ts';
 import type { Decision, Facts } from '../../core/hosts/facts.ts';
-import { dataPlanesOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
-import { ROOT } from '../../core/model/token.ts';
+import { dataPlanesOf, replicaOf, workerOf, type Host } from '../../core/model/cluster/host.ts';
+import { ROOT } from '../../core/model/cluster/token.ts';
 import type { HostsTerm } from './term.ts';
 
 /**

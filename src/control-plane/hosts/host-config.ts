@@ -5,7 +5,7 @@
  */
 import { layoutOf, unitsOf, type Layout } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
-import type { Host, HostsCluster } from '../../core/model/host.ts';
+import type { Host, HostsCluster } from '../../core/model/cluster/host.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { Vault } from './vault.ts';
 

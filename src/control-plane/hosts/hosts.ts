@@ -6,9 +6,9 @@
  * table's confidential fields are sealed with the cluster key. A replica without that key refuses the calls,
  * and runs no driver.
  */
-import { newJoinToken, parseJoinToken } from '../../api/resources/join-token.ts';
-import { demandNoLaterExpiry } from '../../api/resources/rights.ts';
-import { hashOfSecret } from '../../api/resources/token-secret.ts';
+import { newJoinToken, parseJoinToken } from '../../api/resources/credentials/join-token.ts';
+import { demandNoLaterExpiry } from '../../api/resources/credentials/rights.ts';
+import { hashOfSecret } from '../../api/resources/credentials/token-secret.ts';
 import type { HostAction, HostsBackend, InitialHosts, JoinRequest } from '../../api/server/hosts-backend.ts';
 import {
   decideAddress,
@@ -29,9 +29,9 @@ import {
 import { decideReplacement } from '../../core/hosts/ephemeral.ts';
 import type { Decision } from '../../core/hosts/facts.ts';
 import { decideRemoval, laggardsOf } from '../../core/hosts/steps.ts';
-import { isLeaving, isServingReplica, replicaOf, type Host } from '../../core/model/host.ts';
+import { isLeaving, isServingReplica, replicaOf, type Host } from '../../core/model/cluster/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { dataPlaneIdsOf } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

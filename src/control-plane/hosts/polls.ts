@@ -5,7 +5,7 @@
  */
 import { configVersionOf } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
-import type { Host } from '../../core/model/host.ts';
+import type { Host } from '../../core/model/cluster/host.ts';
 import type { Clock } from '../../ports/system.ts';
 
 /**

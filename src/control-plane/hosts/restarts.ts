@@ -8,8 +8,8 @@
  */
 import { demandSafeRestart, isRestarting } from '../../core/hosts/restart.ts';
 import { drainWait, queueServersOf } from '../../core/hosts/steps.ts';
-import { dataPlanesOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/host.ts';
-import { ROOT } from '../../core/model/token.ts';
+import { dataPlanesOf, natsServerOf, replicaOf, workerOf, type Host } from '../../core/model/cluster/host.ts';
+import { ROOT } from '../../core/model/cluster/token.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import { transferLeadership } from '../raft/leadership-transfer.ts';

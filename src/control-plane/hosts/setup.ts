@@ -4,9 +4,9 @@
  * their key files.
  */
 import type { InitialHosts } from '../../api/server/hosts-backend.ts';
-import { replicaOf, type HostsCluster } from '../../core/model/host.ts';
+import { replicaOf, type HostsCluster } from '../../core/model/cluster/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { clusterOf, type HostsTerm } from './term.ts';

@@ -2,7 +2,7 @@
  * Signs the certificates of hosts for sync.ts, one host at a time. All hosts ask at once when the authority
  * changes, and signing for all of them together would stop the replica for seconds.
  */
-import type { Host, HostsCluster } from '../../core/model/host.ts';
+import type { Host, HostsCluster } from '../../core/model/cluster/host.ts';
 import { within } from '../../lib/waiting.ts';
 import type { HostCertificates } from '../../ports/host-crypto.ts';
 import type { Clock } from '../../ports/system.ts';

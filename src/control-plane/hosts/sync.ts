@@ -8,7 +8,7 @@ import { compareVersions, versionText, type AgentReport } from '../../core/hosts
 import { renewalMs } from '../../core/hosts/authority.ts';
 import { configVersionOf } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
-import type { Host } from '../../core/model/host.ts';
+import type { Host } from '../../core/model/cluster/host.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import { sleep } from '../../lib/waiting.ts';

@@ -4,7 +4,7 @@
  * that Raft's log does not have them in clear. Each is sealed under a text that names its purpose.
  */
 import type { Credentials } from '../../api/server/hosts-backend.ts';
-import type { Authority, Host, HostsCluster, Sealed } from '../../core/model/host.ts';
+import type { Authority, Host, HostsCluster, Sealed } from '../../core/model/cluster/host.ts';
 import type { AuthorityText, HostCrypto, HostIssuer } from '../../ports/host-crypto.ts';
 import type { HostPasswords } from '../../wire/gen/baton/api/v1/api.ts';
 

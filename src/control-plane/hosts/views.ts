@@ -16,7 +16,7 @@ import {
   workerOf,
   type Host,
   type JoinToken,
-} from '../../core/model/host.ts';
+} from '../../core/model/cluster/host.ts';
 import { durationText } from '../../lib/quantities.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { clusterOf, type HostsTerm } from './term.ts';

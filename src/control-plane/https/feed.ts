@@ -3,7 +3,7 @@
  * digest in the beacon differs from its own, and lists the certificates that it has. inbox.ts responds with a
  * page of those that it lacks, each sealed so that only that process can read its private key.
  */
-import type { CertificatePage, CertificatePull, ServedCertificate } from '../../core/model/https.ts';
+import type { CertificatePage, CertificatePull, ServedCertificate } from '../../core/model/cluster/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Leadership } from '../leader/leadership.ts';

@@ -4,7 +4,7 @@
  * receivers of alerts, and the key for the bucket of backups.
  */
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
-import type { AcmeAccount, Certificate, Encrypted } from '../../core/model/https.ts';
+import type { AcmeAccount, Certificate, Encrypted } from '../../core/model/cluster/https.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { AcmeLogin } from '../../ports/acme.ts';

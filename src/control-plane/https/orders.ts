@@ -12,7 +12,7 @@ import { WantedHosts } from '../../core/https/wanted-hosts.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import type { AcmeAccount, HttpsEdit } from '../../core/model/https.ts';
+import type { AcmeAccount, HttpsEdit } from '../../core/model/cluster/https.ts';
 import { explain } from '../../lib/errors.ts';
 import { hostAndPort, withoutBrackets } from '../../lib/host-port.ts';
 import type { FunctionUid } from '../../lib/ids.ts';

@@ -13,7 +13,7 @@ import {
 import { adviceOf } from '../../core/https/renewal.ts';
 import type { Action } from '../../core/https/steps.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
-import type { AcmeAccount, Chain, Encrypted, HostOrder, HttpsEdit } from '../../core/model/https.ts';
+import type { AcmeAccount, Chain, Encrypted, HostOrder, HttpsEdit } from '../../core/model/cluster/https.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import { AcmeError, isAcmeError, type Acme, type AcmeSession } from '../../ports/acme.ts';

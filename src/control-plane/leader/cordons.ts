@@ -5,7 +5,7 @@
  */
 import type { Leader } from '../../core/leader/leader.ts';
 import type { DrainRow } from '../../core/leader/types.ts';
-import type { Cordon } from '../../core/model/command.ts';
+import type { Cordon } from '../../core/model/messages/command.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { WorkerId } from '../../lib/ids.ts';
 

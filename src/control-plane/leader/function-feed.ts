@@ -5,8 +5,8 @@
  *
  *   FF1  Each batch names the index at which the one before it ended, so a data plane notices a gap.
  */
-import type { KeyChange, RateUsage } from '../../core/model/access.ts';
-import { splitAddress } from '../../core/model/address.ts';
+import type { KeyChange, RateUsage } from '../../core/model/functions/access.ts';
+import { splitAddress } from '../../core/model/functions/address.ts';
 import type { Fence } from '../../core/model/fence.ts';
 import type { FunctionRecord, RoutedFunction } from '../../core/model/function.ts';
 import type { FunctionChange, MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -18,7 +18,7 @@ import {
   fitsSpecBatch,
 } from '../../wire/broadcast-codec.ts';
 import { encodeLookupReply } from '../../wire/data-plane-codec.ts';
-import { routedFunction } from '../../core/model/routed-function.ts';
+import { routedFunction } from '../../core/model/functions/routed-function.ts';
 
 export class FunctionFeed {
   readonly #fence: Fence;

@@ -4,7 +4,7 @@
  * they are complete, which the vote requires. It also logs why the replica still waits. control-plane.ts
  * starts it.
  */
-import { RECOVERY_PAGE } from '../../api/resources/replica-problems.ts';
+import { RECOVERY_PAGE } from '../../api/resources/problems/replica-problems.ts';
 import { memberOf } from '../../core/raft/membership.ts';
 import type { RaftStatus } from '../../core/raft/types.ts';
 import { explain } from '../../lib/errors.ts';

@@ -7,7 +7,7 @@
  * be requested again.
  */
 import type { MemberView, ReplicaChange } from '../../api/server/backend.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import {
   memberOf,
   votersOf,

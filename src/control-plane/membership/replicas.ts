@@ -4,7 +4,7 @@
  * artifact.
  */
 import type { MemberView, ReplicaChange, ReplicasBackend } from '../../api/server/backend.ts';
-import { ROOT, type ApiToken } from '../../core/model/token.ts';
+import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { votersOf, type Address } from '../../core/raft/membership.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
 import type { ControlPlaneConfig } from '../config.ts';

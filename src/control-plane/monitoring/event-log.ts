@@ -6,8 +6,8 @@
 import { limits } from '../../lib/limits.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
 import type { EventKind } from '../../core/leader/event-kinds.ts';
-import { isCrash, type HandledExit } from '../../core/model/exit.ts';
-import { reaches, ROOT } from '../../core/model/token.ts';
+import { isCrash, type HandledExit } from '../../core/model/messages/exit.ts';
+import { reaches, ROOT } from '../../core/model/cluster/token.ts';
 import type { EventCursor, EventPage, EventQuery, EventView } from '../../api/server/backend.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 

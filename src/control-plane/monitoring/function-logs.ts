@@ -6,8 +6,8 @@
 import type { LogGap, LogPage, LogsQuery } from '../../api/server/logs-backend.ts';
 import type { HeardProcess } from '../../core/leader/cluster/known-processes.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { isWaiting, workerOf } from '../../core/model/host.ts';
-import { reaches } from '../../core/model/token.ts';
+import { isWaiting, workerOf } from '../../core/model/cluster/host.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { functionUid, type FunctionUid, workerId, type WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Leadership } from '../leader/leadership.ts';

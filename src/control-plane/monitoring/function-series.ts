@@ -5,7 +5,7 @@
  * copied into docs/reference/metrics.md.
  */
 import type { RevisionUsage } from '../../core/leader/views/activity.ts';
-import { reaches } from '../../core/model/token.ts';
+import { reaches } from '../../core/model/cluster/token.ts';
 import { byLabel, family, OTHER_FUNCTIONS, type Labels, type Sample } from '../../lib/exposition.ts';
 import { limits } from '../../lib/limits.ts';
 import { Slices } from '../../lib/slices.ts';

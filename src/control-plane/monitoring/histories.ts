@@ -5,7 +5,7 @@
  */
 import type { Histories } from '../../api/server/backend.ts';
 import type { HistoryQuery } from '../../core/metrics/function-history.ts';
-import { dataPlanesOf, isLeaving, isWaiting } from '../../core/model/host.ts';
+import { dataPlanesOf, isLeaving, isWaiting } from '../../core/model/cluster/host.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { functionHistories } from './request-records.ts';
 

@@ -3,7 +3,7 @@
  * higher epoch, other founders, a diverged history and the replica's removal. The Raft driver calls it for
  * each message and each change of the status.
  */
-import { minorityRepair } from '../../api/resources/replica-problems.ts';
+import { minorityRepair } from '../../api/resources/problems/replica-problems.ts';
 import { majorityOf, votersOf } from '../../core/raft/membership.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { RaftMessage, RaftStatus } from '../../core/raft/types.ts';

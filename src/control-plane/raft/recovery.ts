@@ -8,7 +8,7 @@
  *   FR2  Replicas form a cluster only if they were recovered from equal copies, and equally often. The
  *        identity's `origin` is a hash of the copy, and its epoch counts the recoveries.
  */
-import { RECOVERY_PAGE } from '../../api/resources/replica-problems.ts';
+import { RECOVERY_PAGE } from '../../api/resources/problems/replica-problems.ts';
 import { MetadataState } from '../../core/metadata/metadata-state.ts';
 import { foundedBy, votersOf, withChange, type Membership } from '../../core/raft/membership.ts';
 import { BatonError } from '../../lib/errors.ts';

@@ -5,7 +5,7 @@
  */
 import { unknownFunction } from '../../api/errors.ts';
 import type { MetadataOutcome, QuotaRefusal } from '../../core/model/metadata.ts';
-import { amountText, RESOURCE_NAMES } from '../../core/model/quota.ts';
+import { amountText, RESOURCE_NAMES } from '../../core/model/cluster/quota.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 

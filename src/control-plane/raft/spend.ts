@@ -4,7 +4,7 @@
  * runs use it.
  */
 import type { MetadataOutcome, ProposedCommand, RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 
 /** A generation that no function reaches, since each deployment adds only one. */

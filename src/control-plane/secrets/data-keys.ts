@@ -10,8 +10,8 @@
  */
 import type { KeyCheck, ReplicaKeys, SecretKeysBackend } from '../../api/server/backend.ts';
 import type { PutDataKeys, RequestId } from '../../core/model/metadata.ts';
-import { nextSecrets, type DataKey } from '../../core/model/secret.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import { nextSecrets, type DataKey } from '../../core/model/functions/secret.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { ControlPlanePorts } from '../config.ts';

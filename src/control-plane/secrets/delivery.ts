@@ -4,8 +4,8 @@
  * them. The command's `secretsStamp` identifies which list of values the sandbox gets.
  */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
-import type { CommandEnvelope, CreateSandbox } from '../../core/model/command.ts';
-import { stampOf, type DataKey, type Secret, type SecretValue } from '../../core/model/secret.ts';
+import type { CommandEnvelope, CreateSandbox } from '../../core/model/messages/command.ts';
+import { stampOf, type DataKey, type Secret, type SecretValue } from '../../core/model/functions/secret.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { FunctionName, WorkerId } from '../../lib/ids.ts';
 import type { SecretCipher } from '../../ports/secret-crypto.ts';

@@ -4,8 +4,8 @@
  * one are left out.
  */
 import { isInUse, mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
-import { excludeEachOther } from '../../core/model/one-instance.ts';
-import { stampOf, withSecretsStamp, type Secret } from '../../core/model/secret.ts';
+import { excludeEachOther } from '../../core/model/functions/one-instance.ts';
+import { stampOf, withSecretsStamp, type Secret } from '../../core/model/functions/secret.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';
 import { ROOM_POLL_MS, runTrial } from '../functions/preparation.ts';

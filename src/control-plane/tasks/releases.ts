@@ -11,8 +11,8 @@ import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import { canonical } from '../../core/model/canonical.ts';
 import type { OpenRelease, RequestId } from '../../core/model/metadata.ts';
 import type { TaskEnd } from '../../core/model/task.ts';
-import type { ApiToken } from '../../core/model/token.ts';
-import type { WrittenFile } from '../../core/model/volume.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
+import type { WrittenFile } from '../../core/model/functions/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -22,7 +22,7 @@ import type { Leadership } from '../leader/leadership.ts';
 import { spend } from '../raft/spend.ts';
 import { startOnce, untilReconstructed, type Claimer, type Wanted } from './start-once.ts';
 import { exchange } from './exchange.ts';
-import { argvOf } from '../../core/model/procfile.ts';
+import { argvOf } from '../../core/model/functions/procfile.ts';
 
 const WAIT_EVERY_MS = 250;
 /**

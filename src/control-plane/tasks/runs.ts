@@ -9,9 +9,9 @@ import type { TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import type { RunRow } from '../../core/leader/types.ts';
 import { canonical } from '../../core/model/canonical.ts';
 import { type FunctionSpec, mainRevision } from '../../core/model/function.ts';
-import { stampOf, withSecretsStamp } from '../../core/model/secret.ts';
+import { stampOf, withSecretsStamp } from '../../core/model/functions/secret.ts';
 import { SHELL, type TaskReply, type TaskRequest } from '../../core/model/task.ts';
-import { reaches, type ApiToken } from '../../core/model/token.ts';
+import { reaches, type ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -24,7 +24,7 @@ import { failureText, remainingOutdated } from '../secrets/rollout.ts';
 import { inTurn, startOnce, untilReconstructed } from './start-once.ts';
 import { exchange } from './exchange.ts';
 import type { Releases } from './releases.ts';
-import { argvOf } from '../../core/model/procfile.ts';
+import { argvOf } from '../../core/model/functions/procfile.ts';
 
 /**
  * The time from SIGTERM to SIGKILL for a run with a terminal. It is short, because an interactive shell

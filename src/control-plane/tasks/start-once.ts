@@ -10,7 +10,7 @@
 import type { StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskLack, TaskPlan } from '../../core/leader/tasks/tasks.ts';
 import type { ClaimTask, RequestId } from '../../core/model/metadata.ts';
-import type { ApiToken } from '../../core/model/token.ts';
+import type { ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError, isTransient } from '../../lib/errors.ts';
 import type { FunctionName, SandboxId, WorkerId } from '../../lib/ids.ts';
 import { hashLane, hashText, lanesToHex } from '../../lib/lanes.ts';

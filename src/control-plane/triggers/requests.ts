@@ -3,7 +3,12 @@
  * for each message of a stream. Headers that begin with `x-baton-` describe the trigger. A message's own
  * headers are passed on if they are valid, safe and small enough.
  */
-import { SINCE_HEADER, type Schedule, type StreamTrigger, type Trigger } from '../../core/model/trigger.ts';
+import {
+  SINCE_HEADER,
+  type Schedule,
+  type StreamTrigger,
+  type Trigger,
+} from '../../core/model/functions/trigger.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SourceMessage } from '../../ports/message-sources.ts';
 import type { OwnCall } from '../calls/leader-calls.ts';

@@ -6,7 +6,7 @@
  */
 import type { EventKind } from '../../core/leader/event-kinds.ts';
 import type { CallId } from '../../core/model/call.ts';
-import { triggerText, type Trigger } from '../../core/model/trigger.ts';
+import { triggerText, type Trigger } from '../../core/model/functions/trigger.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { TriggerHost } from './host.ts';

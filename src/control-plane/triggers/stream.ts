@@ -16,7 +16,7 @@
  *         runs after theirs.
  */
 import type { CallId } from '../../core/model/call.ts';
-import type { StreamTrigger } from '../../core/model/trigger.ts';
+import type { StreamTrigger } from '../../core/model/functions/trigger.ts';
 import {
   resumption,
   type SourceStream,

@@ -6,11 +6,17 @@
  */
 import { createHash } from 'node:crypto';
 import { invalidField } from '../../api/resources/invalid.ts';
-import { doubtsAbout } from '../../api/resources/schedule-dialects.ts';
+import { doubtsAbout } from '../../api/resources/function-keys/schedule-dialects.ts';
 import type { TriggerBackend, TriggerView } from '../../api/server/backend.ts';
 import type { Applied, FunctionChange } from '../../core/metadata/metadata-state.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { identityOf, isSchedule, positionOf, triggerText, type Trigger } from '../../core/model/trigger.ts';
+import {
+  identityOf,
+  isSchedule,
+  positionOf,
+  triggerText,
+  type Trigger,
+} from '../../core/model/functions/trigger.ts';
 import { holdReason, holdWarnings, streamWarnings } from '../../core/triggers/changes.ts';
 import type { StreamStart } from '../../core/triggers/position.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { asyncPolicy, type CallHead } from '../../core/model/call.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { isSchedule, type Trigger } from '../../core/model/trigger.ts';
+import { isSchedule, type Trigger } from '../../core/model/functions/trigger.ts';
 import type { LeaderCalls } from '../calls/leader-calls.ts';
 import { inParallel } from '../../lib/pool.ts';
 

@@ -12,7 +12,7 @@ import type {
 } from '../../api/server/upkeep-backend.ts';
 import { STEP_MS, type Observation } from '../../core/alerts/tracker.ts';
 import { canonical } from '../../core/model/canonical.ts';
-import { EMPTY_LEDGER, type Alert, type Ledger, type Receiver } from '../../core/model/upkeep.ts';
+import { EMPTY_LEDGER, type Alert, type Ledger, type Receiver } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
 import { pick } from '../../lib/objects.ts';
 import type { Timer } from '../../ports/system.ts';

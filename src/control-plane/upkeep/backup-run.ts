@@ -10,7 +10,7 @@
  *   SB3  Only objects whose names have this cluster's id are deleted.
  */
 import { createHash, type Hash } from 'node:crypto';
-import { encodeBackup } from '../../api/resources/backup-file.ts';
+import { encodeBackup } from '../../api/resources/backups/backup-file.ts';
 import type { BackupBackend } from '../../api/server/backend.ts';
 import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
 import {
@@ -21,7 +21,7 @@ import {
   urlOf,
   type BackupObject,
 } from '../../core/backups/objects.ts';
-import type { BackupProgress, BackupSchedule } from '../../core/model/upkeep.ts';
+import type { BackupProgress, BackupSchedule } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { sizeText } from '../../lib/quantities.ts';
 import type { Bucket, Written } from '../../ports/bucket.ts';

@@ -5,7 +5,7 @@
  */
 import { payloadOf } from '../../core/alerts/formats.ts';
 import { AlertTracker, type Message, type Observation } from '../../core/alerts/tracker.ts';
-import type { Ledger, Receiver } from '../../core/model/upkeep.ts';
+import type { Ledger, Receiver } from '../../core/model/cluster/upkeep.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { DeliveryFailure } from '../../ports/webhook.ts';
 import type { ControlPlanePorts } from '../config.ts';

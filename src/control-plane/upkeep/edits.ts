@@ -4,8 +4,8 @@
  */
 import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
 import type { ReadonlyTables } from '../../core/metadata/tables.ts';
-import { ROOT } from '../../core/model/token.ts';
-import type { UpkeepEdit } from '../../core/model/upkeep.ts';
+import { ROOT } from '../../core/model/cluster/token.ts';
+import type { UpkeepEdit } from '../../core/model/cluster/upkeep.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { PrivateKeys } from '../https/keys.ts';
 import { notLeader, type Leadership } from '../leader/leadership.ts';

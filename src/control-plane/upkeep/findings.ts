@@ -7,12 +7,12 @@
  * leader may need to find it again, so its alert does not end before that.
  */
 import { clipped } from '../../api/resources/audit.ts';
-import { problemsOf, type Problem, type Recent } from '../../api/resources/health.ts';
-import { MAX_PROBLEMS } from '../../api/resources/problems.ts';
+import { problemsOf, type Problem, type Recent } from '../../api/resources/problems/health.ts';
+import { MAX_PROBLEMS } from '../../api/resources/problems/problems.ts';
 import type { CountedProblems } from '../../api/server/upkeep-backend.ts';
 import { keyOf } from '../../core/alerts/admission.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
-import type { Finding } from '../../core/model/upkeep.ts';
+import type { Finding } from '../../core/model/cluster/upkeep.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { RECOUNT_ERRORS_MS } from './function-findings.ts';

@@ -8,9 +8,9 @@ import type { QueueUsage } from '../../core/calls/usage.ts';
 import { FIRST_BACKOFF_MS } from '../../core/leader/placing/failures.ts';
 import { mostlyFails, unanswered, type RecentRequests } from '../../core/metrics/failed-share.ts';
 import { keepsFailing, type FailureRun } from '../../core/metrics/failure-run.ts';
-import { isCrash } from '../../core/model/exit.ts';
+import { isCrash } from '../../core/model/messages/exit.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import type { Finding } from '../../core/model/upkeep.ts';
+import type { Finding } from '../../core/model/cluster/upkeep.ts';
 import { limits } from '../../lib/limits.ts';
 import { ageText, counted } from '../../lib/wording.ts';
 

@@ -3,9 +3,9 @@
  * control-plane.ts runs it on every replica. It keeps its state in memory, because nothing can be committed
  * without a leader.
  */
-import { isUp, problemsOf } from '../../api/resources/health.ts';
+import { isUp, problemsOf } from '../../api/resources/problems/health.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
-import { EMPTY_LEDGER } from '../../core/model/upkeep.ts';
+import { EMPTY_LEDGER } from '../../core/model/cluster/upkeep.ts';
 import { explain } from '../../lib/errors.ts';
 import { keysText } from '../../lib/wording.ts';
 import type { Timer } from '../../ports/system.ts';

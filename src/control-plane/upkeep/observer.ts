@@ -3,13 +3,13 @@
  * and the processes that should report but do not. alerts.ts has one observer for each term. The same facts
  * serve the metric `baton_problems`.
  */
-import { workerView } from '../../api/resources/cluster-views.ts';
+import { workerView } from '../../api/resources/views/cluster-views.ts';
 import type { CountedProblems } from '../../api/server/upkeep-backend.ts';
 import { OTHERS } from '../../core/alerts/admission.ts';
 import type { Observation } from '../../core/alerts/tracker.ts';
 import type { FunctionRecord } from '../../core/model/function.ts';
-import { dataPlanesOf, workerOf } from '../../core/model/host.ts';
-import type { Finding } from '../../core/model/upkeep.ts';
+import { dataPlanesOf, workerOf } from '../../core/model/cluster/host.ts';
+import type { Finding } from '../../core/model/cluster/upkeep.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type * as api from '../../wire/gen/baton/api/v1/api.ts';

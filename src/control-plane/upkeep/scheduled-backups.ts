@@ -9,13 +9,13 @@ import {
   parseSchedule,
   storedBackupView,
   withStored,
-} from '../../api/resources/backup-schedule.ts';
+} from '../../api/resources/backups/backup-schedule.ts';
 import { invalidField } from '../../api/resources/invalid.ts';
-import { timetableOf } from '../../api/resources/timetable.ts';
+import { timetableOf } from '../../api/resources/function-keys/timetable.ts';
 import type { ScheduleBackend, UpkeepChange } from '../../api/server/upkeep-backend.ts';
 import { backupsAmong, folderOf, expiredOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../core/backups/timing.ts';
-import type { BackupSchedule, BucketPlace } from '../../core/model/upkeep.ts';
+import type { BackupSchedule, BucketPlace } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { ageText, counted } from '../../lib/wording.ts';
 import type { Bucket, BucketCredentials } from '../../ports/bucket.ts';

@@ -4,10 +4,10 @@
  * leader checks the calls that it makes with an asynchronous call's outcome (settlement.ts).
  */
 import type { FunctionName } from '../../lib/ids.ts';
-import { revisionAt, splitAddress } from '../model/address.ts';
+import { revisionAt, splitAddress } from '../model/functions/address.ts';
 import { isInUse, type RoutedFunction } from '../model/function.ts';
-import type { FunctionSettings } from '../model/settings.ts';
-import { reaches } from '../model/token.ts';
+import type { FunctionSettings } from '../model/functions/settings.ts';
+import { reaches } from '../model/cluster/token.ts';
 
 /**
  * Whether the address is internal. By default, that of a revision without traffic or a tag is, even if its

@@ -3,7 +3,7 @@
  * (https://fetch.spec.whatwg.org/#http-cors-protocol). A data plane adds them to responses, and replies to
  * preflight requests with them (data-plane/access).
  */
-import type { CorsRule } from '../model/access.ts';
+import type { CorsRule } from '../model/functions/access.ts';
 
 type Header = readonly [name: string, value: string];
 

@@ -2,7 +2,7 @@
  * A data plane's index of the functions that use each JWT key set, which is the list of an issuer's public
  * keys. spec-replica.ts updates it, and key-sets.ts looks up a function by the URL of its key set.
  */
-import type { JwtRule } from '../model/access.ts';
+import type { JwtRule } from '../model/functions/access.ts';
 import type { RoutedFunction } from '../model/function.ts';
 
 export const keySetUrl = ({ jwksUrl, issuer }: JwtRule): string => jwksUrl ?? issuer;

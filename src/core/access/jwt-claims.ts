@@ -3,7 +3,7 @@
  * further claims. jwt-check.ts in the data plane calls this once the token's signature and times are valid.
  */
 import { isMap } from '../../lib/objects.ts';
-import type { JwtRule } from '../model/access.ts';
+import type { JwtRule } from '../model/functions/access.ts';
 import { isIssuer } from './jwt-issuers.ts';
 
 export type Claims = Readonly<Record<string, unknown>>;

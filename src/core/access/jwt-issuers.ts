@@ -3,7 +3,7 @@
  * get tokens from them. A shared issuer, such as GitHub's, signs tokens for anybody's account, so a
  * function's rule must name an owner. Deployments are checked for that, and data planes use the spellings.
  */
-import type { JwtRule } from '../model/access.ts';
+import type { JwtRule } from '../model/functions/access.ts';
 
 const GOOGLE = 'https://accounts.google.com';
 /**

@@ -5,7 +5,7 @@
  */
 import type { Digest, FunctionUid } from '../../lib/ids.ts';
 import { hashLane } from '../../lib/lanes.ts';
-import type { RoutedKey } from '../model/access.ts';
+import type { RoutedKey } from '../model/functions/access.ts';
 
 export class KeyIndex<Key extends RoutedKey = RoutedKey> {
   readonly #byFunction = new Map<FunctionUid, Map<Digest, Key>>();

@@ -11,7 +11,7 @@
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import type { RateLimit, RateUsage } from '../model/access.ts';
+import type { RateLimit, RateUsage } from '../model/functions/access.ts';
 import { RecentMap } from './recent-map.ts';
 
 /**

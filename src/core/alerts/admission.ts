@@ -3,7 +3,7 @@
  * their own. Beyond the limits, the others of each kind share one alert.
  */
 import { limits } from '../../lib/limits.ts';
-import type { Finding } from '../model/upkeep.ts';
+import type { Finding } from '../model/cluster/upkeep.ts';
 
 /** The subject of the shared alert. */
 export const OTHERS = '(others)';

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../../lib/assert.ts';
 import { ageText, counted } from '../../lib/wording.ts';
-import type { Alert, AlertFormat } from '../model/upkeep.ts';
+import type { Alert, AlertFormat } from '../model/cluster/upkeep.ts';
 import { keyOf } from './admission.ts';
 import type { Message } from './tracker.ts';
 

@@ -14,7 +14,7 @@
  * between these messages doubles.
  */
 import { limits } from '../../lib/limits.ts';
-import type { Alert, Failure, Finding, Ledger, Receiver } from '../model/upkeep.ts';
+import type { Alert, Failure, Finding, Ledger, Receiver } from '../model/cluster/upkeep.ts';
 import { admit, keyOf } from './admission.ts';
 
 /** The leader asks for the next message at this interval. */

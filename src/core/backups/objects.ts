@@ -5,7 +5,7 @@
  * that each deletes only its own backups.
  */
 import { BatonError } from '../../lib/errors.ts';
-import type { BackupProgress, BucketPlace } from '../model/upkeep.ts';
+import type { BackupProgress, BucketPlace } from '../model/cluster/upkeep.ts';
 
 export interface StoredObject {
   readonly key: string;

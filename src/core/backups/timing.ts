@@ -3,7 +3,7 @@
  * calls it (scheduled-backups.ts) with the schedule's timetable and the replicated progress.
  */
 import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
-import type { BackupProgress, Failure } from '../model/upkeep.ts';
+import type { BackupProgress, Failure } from '../model/cluster/upkeep.ts';
 import type { Timetable } from '../triggers/ticks.ts';
 
 const HOUR_MS = 3_600_000;

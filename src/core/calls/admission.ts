@@ -7,7 +7,7 @@
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Backlogs } from '../model/call.ts';
-import { reaches } from '../model/token.ts';
+import { reaches } from '../model/cluster/token.ts';
 import { NO_USE, openLimit, plus, refusalOf, type Use } from './shares.ts';
 import { Uncounted, type Admitted } from './uncounted.ts';
 

@@ -5,8 +5,8 @@
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { QueueQuota } from '../model/call.ts';
-import type { Quota } from '../model/quota.ts';
-import { reaches } from '../model/token.ts';
+import type { Quota } from '../model/cluster/quota.ts';
+import { reaches } from '../model/cluster/token.ts';
 import type { QueueUsage } from './usage.ts';
 
 /** One quota's count. `limit` is infinite if it does not limit the queue. */

@@ -5,7 +5,7 @@
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { CallRequest, QueueQuota } from '../model/call.ts';
-import { reaches } from '../model/token.ts';
+import { reaches } from '../model/cluster/token.ts';
 import { NO_USE, plus, type Use } from './shares.ts';
 
 /** The assumed size of a record's key and header. */

@@ -4,9 +4,9 @@
  *
  * To add a policy, add an entry there, and its name to `LOAD_BALANCING` in ../model/function.ts. An older
  * replica cannot decode the new name, so list it with a new capability under `laterValues` of its key in
- * ../model/revision-keys.ts. The golden test does not detect an omission, because names are strings on the
- * wire. An older data plane rejects the name too, so wire/spec-codec.ts must send data planes a known name
- * and a new field. Then describe it in the key's schema, and run `npm run docs`.
+ * ../model/functions/revision-keys.ts. The golden test does not detect an omission, because names are strings
+ * on the wire. An older data plane rejects the name too, so wire/spec-codec.ts must send data planes a known
+ * name and a new field. Then describe it in the key's schema, and run `npm run docs`.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Prng } from '../../lib/prng.ts';

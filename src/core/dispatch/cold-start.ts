@@ -3,7 +3,7 @@
  * sent with the new endpoint. sandbox-attempt.ts in the data plane calls it. Each start is measured once, for
  * the first request that has waited for it.
  */
-import type { ColdStart } from '../model/timing.ts';
+import type { ColdStart } from '../model/messages/timing.ts';
 import { coldStartOf } from '../timing/cold-start.ts';
 import type { Ticket } from './ticket.ts';
 

@@ -6,7 +6,7 @@
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
 import type { Ending, Endpoint } from '../model/sandbox.ts';
-import type { StartTimes } from '../model/timing.ts';
+import type { StartTimes } from '../model/messages/timing.ts';
 import { Outcomes } from './outliers.ts';
 import type { Verdict } from './peer.ts';
 

@@ -12,7 +12,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { RoutedFunction } from '../model/function.ts';
-import { splitRoute, wildcardOf } from '../model/host-route.ts';
+import { splitRoute, wildcardOf } from '../model/functions/host-route.ts';
 import { isPlainPath, lenientReadings, normalizePath, pathAsSent, withOneSlash } from './request-path.ts';
 
 export type HostMatch =

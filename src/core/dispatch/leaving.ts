@@ -20,7 +20,7 @@
  *        streams are broken off, unless an asynchronous call or a request without a response delays its stop
  *        anyway.
  */
-import type { SandboxUse } from '../model/data-plane-report.ts';
+import type { SandboxUse } from '../model/messages/data-plane-report.ts';
 import { stopGraceMs } from '../model/function.ts';
 import type { DispatchEffect } from './effects.ts';
 import type { EndpointState } from './endpoint.ts';

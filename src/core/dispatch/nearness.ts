@@ -7,7 +7,7 @@
  *   NX2  A sandbox that joins much later than the near one keeps its share until it has worked, because the
  *        leader may be trying its host.
  */
-import type { ConnectionCheck } from '../model/condition.ts';
+import type { ConnectionCheck } from '../model/messages/condition.ts';
 import type { Candidates } from './balancing.ts';
 import type { EndpointState } from './endpoint.ts';
 

@@ -11,7 +11,7 @@
  *   VD4  A probe that this process cannot send is no evidence either way. The leader's verdict then decides.
  */
 import { assert } from '../../lib/assert.ts';
-import type { ConnectionCheck } from '../model/condition.ts';
+import type { ConnectionCheck } from '../model/messages/condition.ts';
 
 /**
  * A `suspect` peer gets no requests. It becomes `unreachable` when its silence is too long for a mere pause.

@@ -3,7 +3,7 @@
  * verdict on whether it responds (peer.ts). peer-watch.ts sends the probes, and the dispatcher reads the
  * verdicts. A process that returns at another address counts as another peer.
  */
-import type { ConnectionCheck } from '../model/condition.ts';
+import type { ConnectionCheck } from '../model/messages/condition.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 import { FORGOTTEN_MS, Peer, UNREACHABLE_MS, type Verdict } from './peer.ts';
 

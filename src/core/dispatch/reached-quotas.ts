@@ -3,8 +3,8 @@
  * beacons. It explains to a caller why a request has waited in vain. A quota limits all functions whose names
  * have one prefix.
  */
-import { RESOURCE_NAMES, type ReachedQuota } from '../model/quota.ts';
-import { reaches } from '../model/token.ts';
+import { RESOURCE_NAMES, type ReachedQuota } from '../model/cluster/quota.ts';
+import { reaches } from '../model/cluster/token.ts';
 
 /**
  * A quota also explains a request that arrived up to this long after its last beacon, because one that is

@@ -3,7 +3,7 @@
  * judges hosts by them. health.ts adds them. A row is the results of one sandbox.
  */
 import { limits } from '../../lib/limits.ts';
-import type { RequestResult, SandboxResults } from '../model/data-plane-report.ts';
+import type { RequestResult, SandboxResults } from '../model/messages/data-plane-report.ts';
 import type { EndpointState } from './endpoint.ts';
 
 /** A sandbox that only succeeds is reported at most once in this time. */

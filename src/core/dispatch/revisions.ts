@@ -7,7 +7,7 @@
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { Prng } from '../../lib/prng.ts';
-import type { RevisionLoad, SandboxUse } from '../model/data-plane-report.ts';
+import type { RevisionLoad, SandboxUse } from '../model/messages/data-plane-report.ts';
 import type { RoutingSpec } from '../model/function.ts';
 import type { Distances } from './nearness.ts';
 import { RevisionDispatch } from './revision-dispatch.ts';

@@ -28,8 +28,8 @@
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid, RevisionId } from '../../lib/ids.ts';
 import type { Prng } from '../../lib/prng.ts';
-import { revisionOf } from '../model/address.ts';
-import type { EndpointChange, SpecSnapshot } from '../model/broadcast.ts';
+import { revisionOf } from '../model/functions/address.ts';
+import type { EndpointChange, SpecSnapshot } from '../model/messages/broadcast.ts';
 import {
   isSettled,
   keepsCallers,

@@ -22,13 +22,13 @@
 import type { FunctionName, FunctionUid, RevisionId } from '../../lib/ids.ts';
 import { IssuerUsers } from '../access/issuer-users.ts';
 import { KeyIndex } from '../access/key-index.ts';
-import { revisionAt, revisionOf, splitAddress } from '../model/address.ts';
-import type { SpecBatch, SpecSnapshot } from '../model/broadcast.ts';
-import type { LookupReply } from '../model/data-plane-report.ts';
+import { revisionAt, revisionOf, splitAddress } from '../model/functions/address.ts';
+import type { SpecBatch, SpecSnapshot } from '../model/messages/broadcast.ts';
+import type { LookupReply } from '../model/messages/data-plane-report.ts';
 import { compareFence, type Fence, NO_FENCE } from '../model/fence.ts';
 import { routingDigest, type RoutedFunction, type RoutedRevision } from '../model/function.ts';
 import { CURRENT_VERSION } from '../model/capabilities.ts';
-import { versionOfSettings } from '../model/settings.ts';
+import { versionOfSettings } from '../model/functions/settings.ts';
 import { HostRouteTable } from './host-route-table.ts';
 
 /** The change of one function. `before` is undefined for a new one, and `after` for a deleted one. */
@@ -141,7 +141,7 @@ export class SpecReplica {
     return fn === undefined ? undefined : { name: fn.name, revision: revisionOf(fn, id) };
   }
 
-  /** Finds a revision by its address (model/address.ts). */
+  /** Finds a revision by its address (model/functions/address.ts). */
   findRevision(address: FunctionName): NamedRevision | undefined {
     const called = splitAddress(address);
     const fn = called === undefined ? undefined : this.find(called.name);

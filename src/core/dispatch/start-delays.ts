@@ -5,7 +5,7 @@
  * burst or a change of leaders delays some starts, and an overload delays all of them.
  */
 
-import type { ColdStart } from '../model/timing.ts';
+import type { ColdStart } from '../model/messages/timing.ts';
 import { totalOf } from '../timing/cold-start.ts';
 
 /** A start that waits longer is late. */

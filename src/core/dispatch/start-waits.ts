@@ -9,7 +9,7 @@
  */
 import type { RevisionDispatch } from './revision-dispatch.ts';
 import type { Ticket } from './ticket.ts';
-import { SLOW_START_MS } from '../model/broadcast.ts';
+import { SLOW_START_MS } from '../model/messages/broadcast.ts';
 
 /**
  * How long a request stays queued after its revision was last listed (WT1). That is enough for a new leader

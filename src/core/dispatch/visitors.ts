@@ -14,7 +14,7 @@
 import { assert } from '../../lib/assert.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { Prng } from '../../lib/prng.ts';
-import { revisionOf } from '../model/address.ts';
+import { revisionOf } from '../model/functions/address.ts';
 import type { Route, RoutedFunction, RoutedRevision } from '../model/function.ts';
 
 /** The content of the cookie. A caller can forge it, and so choose among the revisions that have traffic. */

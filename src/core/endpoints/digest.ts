@@ -5,7 +5,7 @@
  */
 import { addLanes, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import type { RevisionId } from '../../lib/ids.ts';
-import type { TableDigest } from '../model/broadcast.ts';
+import type { TableDigest } from '../model/messages/broadcast.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 
 function endpointLanes(endpoint: Endpoint): Lanes {

@@ -9,7 +9,7 @@ import {
   type EndpointBatch,
   type EndpointChange,
   type EndpointSnapshot,
-} from '../model/broadcast.ts';
+} from '../model/messages/broadcast.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 
 /**

@@ -6,7 +6,7 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
-import type { CommandEnvelope, WorkerCommand } from '../model/command.ts';
+import type { CommandEnvelope, WorkerCommand } from '../model/messages/command.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 
 /** This takes the place of a command that was given up, so that the numbers stay contiguous. */

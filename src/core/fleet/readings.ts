@@ -3,7 +3,7 @@
  * them, so worker-view.ts merges each into the previous ones.
  */
 import type { RevisionId } from '../../lib/ids.ts';
-import type { MemoryUsage, WorkerReadings } from '../model/worker-report.ts';
+import type { MemoryUsage, WorkerReadings } from '../model/messages/worker-report.ts';
 
 export interface Readings extends Pick<WorkerReadings, 'room' | 'begunStarts'> {
   /**

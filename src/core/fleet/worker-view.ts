@@ -5,7 +5,7 @@
  * so loss, duplication and reordering of messages end in the same view.
  */
 import type { Digest, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
-import type { Label } from '../model/resources.ts';
+import type { Label } from '../model/functions/resources.ts';
 import { NO_INCARNATION, orderIncarnation, type Incarnation } from '../model/fence.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import type {
@@ -14,8 +14,8 @@ import type {
   WorkerHeartbeat,
   WorkerInventory,
   WorkerReport,
-} from '../model/worker-report.ts';
-import type { ProcessInfo } from '../model/process-info.ts';
+} from '../model/messages/worker-report.ts';
+import type { ProcessInfo } from '../model/messages/process-info.ts';
 import { mergeReadings, NO_READINGS, type Readings } from './readings.ts';
 
 const NO_ARTIFACTS: ReadonlySet<Digest> = new Set();

@@ -17,7 +17,7 @@ import {
   type Host,
   type HostKeys,
   type JoinToken,
-} from '../model/host.ts';
+} from '../model/cluster/host.ts';
 import { addressesOf, type Decision } from './facts.ts';
 
 export interface Applicant {

@@ -6,7 +6,7 @@
  */
 import { limits } from '../../lib/limits.ts';
 import type { HostsView } from '../metadata/host-table.ts';
-import { isWaiting, type Authorities, type Authority, type HostsCluster } from '../model/host.ts';
+import { isWaiting, type Authorities, type Authority, type HostsCluster } from '../model/cluster/host.ts';
 import { addressesOf, type Decision, type Facts } from './facts.ts';
 
 export function isReplacementDue({ phase, issuer }: Authorities, wallMs: number): boolean {

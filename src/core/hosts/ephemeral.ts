@@ -11,7 +11,7 @@
  *        Such a host is not removed.
  */
 import { durationText } from '../../lib/quantities.ts';
-import { isEphemeral, type Host } from '../model/host.ts';
+import { isEphemeral, type Host } from '../model/cluster/host.ts';
 import type { Decision, Facts } from './facts.ts';
 import { isRestarting } from './restart.ts';
 import { decideRemoval } from './steps.ts';

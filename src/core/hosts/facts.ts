@@ -9,7 +9,7 @@ import { limits } from '../../lib/limits.ts';
 import type { EventKind } from '../leader/event-kinds.ts';
 import type { DrainRow } from '../leader/types.ts';
 import type { HostsView } from '../metadata/host-table.ts';
-import type { Host, HostsEdit } from '../model/host.ts';
+import type { Host, HostsEdit } from '../model/cluster/host.ts';
 
 export interface AgentFacts {
   /** Whether changes wait for the agent, because it is live or may only be reconnecting. */

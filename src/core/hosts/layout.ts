@@ -4,7 +4,7 @@
  * (host-config.ts). The table's shared version is that of its last edit that concerns all hosts.
  */
 import type { HostsView } from '../metadata/host-table.ts';
-import { isServingReplica, type Host, type HostState } from '../model/host.ts';
+import { isServingReplica, type Host, type HostState } from '../model/cluster/host.ts';
 
 export interface Layout {
   /** The hosts whose keys are accepted. */

@@ -4,7 +4,7 @@
  */
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
-import { isServingReplica, natsServerOf, replicaOf, type Host } from '../model/host.ts';
+import { isServingReplica, natsServerOf, replicaOf, type Host } from '../model/cluster/host.ts';
 import type { Facts } from './facts.ts';
 import { isChangingReplica } from './steps.ts';
 

@@ -1,8 +1,9 @@
 /**
- * Decides the next step of each host's join and removal (model/host.ts lists the states). The step follows
- * from the replicated table of hosts and the present facts, so any leader can continue. driver.ts in the
- * control plane carries it out. Each host's agent applies versions of the table, and a laggard is a host that
- * has not applied one yet. The queue is the store of asynchronous calls, on the replica hosts' NATS servers.
+ * Decides the next step of each host's join and removal (model/cluster/host.ts lists the states). The step
+ * follows from the replicated table of hosts and the present facts, so any leader can continue. driver.ts in
+ * the control plane carries it out. Each host's agent applies versions of the table, and a laggard is a host
+ * that has not applied one yet. The queue is the store of asynchronous calls, on the replica hosts' NATS
+ * servers.
  *
  *   HS1  A host starts no process before all live hosts accept its keys.
  *   HS2  Replica hosts join one at a time. A removal does not wait for a join, which may never end.
@@ -24,7 +25,7 @@ import {
   replicaOf,
   type Host,
   type HostState,
-} from '../model/host.ts';
+} from '../model/cluster/host.ts';
 import { demandAdoptedReplicas, roleOf } from './admission.ts';
 import { addressesOf, type Decision, type Facts } from './facts.ts';
 

@@ -3,7 +3,7 @@
  * certificate in service. steps.ts then plans the order like any other.
  */
 import { BatonError } from '../../lib/errors.ts';
-import type { HttpsEdit } from '../model/https.ts';
+import type { HttpsEdit } from '../model/cluster/https.ts';
 import { Steps, type Facts } from './steps.ts';
 
 /**

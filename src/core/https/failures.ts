@@ -6,7 +6,7 @@
  */
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
-import type { AcmeAccount, Backoff, HostOrder, HttpsEdit } from '../model/https.ts';
+import type { AcmeAccount, Backoff, HostOrder, HttpsEdit } from '../model/cluster/https.ts';
 import { domainBudget, emptyUntil } from './budgets.ts';
 
 export interface AcmeFailure {

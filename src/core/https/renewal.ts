@@ -4,7 +4,7 @@
  * times.
  */
 import { hashLane } from '../../lib/lanes.ts';
-import type { Certificate, RenewalAdvice } from '../model/https.ts';
+import type { Certificate, RenewalAdvice } from '../model/cluster/https.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

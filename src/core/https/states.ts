@@ -3,8 +3,8 @@
  * certificate and has none. A row's state follows from the next step that steps.ts would take. The metrics
  * count the same rows.
  */
-import { wildcardOf } from '../model/host-route.ts';
-import type { Certificate } from '../model/https.ts';
+import { wildcardOf } from '../model/functions/host-route.ts';
+import type { Certificate } from '../model/cluster/https.ts';
 import { troubleOf } from './checks.ts';
 import { renewalMsOf, warningMsOf } from './renewal.ts';
 import { Steps, type Facts, type Wait } from './steps.ts';

@@ -11,7 +11,7 @@
  */
 import { limits } from '../../lib/limits.ts';
 import type { HttpsTable } from '../metadata/https-table.ts';
-import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/https.ts';
+import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/cluster/https.ts';
 import { availableMs, domainBudget, hostBudget, ORDERS, TAGS, type Budget } from './budgets.ts';
 import { recheckMsOf, troubleOf, type HostCheck } from './checks.ts';
 import { isWaiting } from './failures.ts';

@@ -3,9 +3,9 @@
  * which names an API token with a prefix may use. The leader applies them (control-plane/https/https.ts).
  */
 import type { ReadonlyTables } from '../metadata/tables.ts';
-import { wildcardOf } from '../model/host-route.ts';
-import type { Certificate } from '../model/https.ts';
-import { reaches } from '../model/token.ts';
+import { wildcardOf } from '../model/functions/host-route.ts';
+import type { Certificate } from '../model/cluster/https.ts';
+import { reaches } from '../model/cluster/token.ts';
 
 type Tables = Pick<ReadonlyTables, 'https' | 'functions'>;
 

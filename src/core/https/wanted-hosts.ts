@@ -4,9 +4,9 @@
  * steps.ts plans the orders.
  */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
-import { joinAddress } from '../model/address.ts';
+import { joinAddress } from '../model/functions/address.ts';
 import type { FunctionRecord } from '../model/function.ts';
-import { splitRoute } from '../model/host-route.ts';
+import { splitRoute } from '../model/functions/host-route.ts';
 
 export interface WantedHost {
   /** A host or a wildcard. */

@@ -11,7 +11,7 @@ import { AssertionError } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
 import { IDLE_STEP_MS } from '../autoscaler/revision-scaler.ts';
 import { orderIncarnation } from '../model/fence.ts';
-import type { ResourceSpec } from '../model/resources.ts';
+import type { ResourceSpec } from '../model/functions/resources.ts';
 import {
   isStarting,
   type Placed,

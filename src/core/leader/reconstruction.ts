@@ -42,10 +42,10 @@
  */
 import type { DataPlaneId, WorkerId } from '../../lib/ids.ts';
 import type { SandboxChange } from '../fleet/worker-view.ts';
-import type { EndpointSync } from '../model/data-plane-report.ts';
+import type { EndpointSync } from '../model/messages/data-plane-report.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
 import { AWAITS_LEADER } from '../model/task.ts';
-import type { WorkerReport } from '../model/worker-report.ts';
+import type { WorkerReport } from '../model/messages/worker-report.ts';
 import { decideAfterReport, watchScale } from './agenda/agenda.ts';
 import { admitDataPlane } from './cluster/data-planes.ts';
 import { wantInventory } from './cluster/inventories.ts';

@@ -2,8 +2,8 @@
  * Room is the leader's unit of capacity: a number of sandboxes with the CPU and memory that they reserve.
  * Workers and quotas, together called pools, keep their use as such a sum.
  */
-import type { ResourceSpec } from '../model/resources.ts';
-import type { WorkerCapacity } from '../model/worker-report.ts';
+import type { ResourceSpec } from '../model/functions/resources.ts';
+import type { WorkerCapacity } from '../model/messages/worker-report.ts';
 
 export type Room = { -readonly [Resource in keyof WorkerCapacity]: number };
 

@@ -4,7 +4,7 @@
  * plane to do. The rows and views are the results of its queries (leader-views.ts), which the API shows.
  * Times are monotonic milliseconds.
  */
-import type { HandledExit } from '../model/exit.ts';
+import type { HandledExit } from '../model/messages/exit.ts';
 import type { Cloning, SandboxStatus } from '../model/sandbox.ts';
 import type {
   DataPlaneId,
@@ -14,19 +14,19 @@ import type {
   SandboxId,
   WorkerId,
 } from '../../lib/ids.ts';
-import type { EndpointBatch } from '../model/broadcast.ts';
-import type { CanaryVerdict } from '../model/canary.ts';
-import type { CommandEnvelope, WorkerNotice } from '../model/command.ts';
+import type { EndpointBatch } from '../model/messages/broadcast.ts';
+import type { CanaryVerdict } from '../model/functions/canary.ts';
+import type { CommandEnvelope, WorkerNotice } from '../model/messages/command.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 import type { PlacementStrategy } from '../model/function.ts';
-import type { Quota } from '../model/quota.ts';
-import type { Label } from '../model/resources.ts';
+import type { Quota } from '../model/cluster/quota.ts';
+import type { Label } from '../model/functions/resources.ts';
 import type { Task, TaskOrigin } from '../model/task.ts';
-import type { ColdStart } from '../model/timing.ts';
+import type { ColdStart } from '../model/messages/timing.ts';
 import type { EventKind } from './event-kinds.ts';
-import type { WorkerCapacity } from '../model/worker-report.ts';
-import type { MemoryRoom } from '../model/memory-room.ts';
-import type { ProcessInfo } from '../model/process-info.ts';
+import type { WorkerCapacity } from '../model/messages/worker-report.ts';
+import type { MemoryRoom } from '../model/messages/memory-room.ts';
+import type { ProcessInfo } from '../model/messages/process-info.ts';
 
 export interface LeaderOptions {
   /**

@@ -6,7 +6,7 @@
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import type { AuditRecord } from '../model/audit.ts';
+import type { AuditRecord } from '../model/cluster/audit.ts';
 import { mainRevision } from '../model/function.ts';
 import type { AddAudit, BackupEntry } from '../model/metadata.ts';
 import { canonical } from '../model/canonical.ts';

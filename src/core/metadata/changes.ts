@@ -19,7 +19,7 @@ import {
   stepPercent,
   type Canary,
   type CanaryVerdict,
-} from '../model/canary.ts';
+} from '../model/functions/canary.ts';
 import { CAPABILITIES } from '../model/capabilities.ts';
 import {
   isInUse,
@@ -31,8 +31,8 @@ import {
   type Tag,
 } from '../model/function.ts';
 import type { PutFunction, RouteFunction } from '../model/metadata.ts';
-import { stillFinished } from '../model/procfile.ts';
-import { settingsAfter, withoutPublicRevisions } from '../model/settings.ts';
+import { stillFinished } from '../model/functions/procfile.ts';
+import { settingsAfter, withoutPublicRevisions } from '../model/functions/settings.ts';
 import { canonical, canonicalSpec } from '../model/canonical.ts';
 import { inheritSettled } from './settled-routes.ts';
 import { withLineage } from './trigger-lineage.ts';

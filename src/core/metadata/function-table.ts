@@ -16,7 +16,7 @@ import {
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { routingDigest, type FunctionRecord, type Revision, type SettledRoutes } from '../model/function.ts';
-import { recordFromFormat1 } from '../model/format-1.ts';
+import { recordFromFormat1 } from '../model/functions/format-1.ts';
 import type {
   BackupEntry,
   FunctionCommand,
@@ -25,9 +25,13 @@ import type {
   RouteRefusal,
 } from '../model/metadata.ts';
 import { ArtifactIndex } from './artifact-index.ts';
-import { withoutDefaults, withoutPublicRevisions, type FunctionSettings } from '../model/settings.ts';
-import { withFinished } from '../model/procfile.ts';
-import type { PrefixRule } from '../model/token.ts';
+import {
+  withoutDefaults,
+  withoutPublicRevisions,
+  type FunctionSettings,
+} from '../model/functions/settings.ts';
+import { withFinished } from '../model/functions/procfile.ts';
+import type { PrefixRule } from '../model/cluster/token.ts';
 import { canonical } from '../model/canonical.ts';
 import { deploy, reroute } from './changes.ts';
 import type { QuotaTable } from './quota-table.ts';
@@ -291,7 +295,8 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
         return this.#amend(current, withFinished(current, command.finished), index);
       const record = reroute(current, command, index);
       if (typeof record === 'number') return { outcome: { kind: 'no-revision', number: record } };
-      // Only a split is checked: a return to one revision and the verdict on a canary must always be possible.
+      // Only a split is checked: a return to one revision and the verdict on a canary must always be
+      // possible.
       const overQuota =
         Array.isArray(command.routes) && command.routes.length > 1 && this.#quotas.refusal(current, record);
       if (overQuota) return { outcome: overQuota };

@@ -6,7 +6,7 @@
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import type { Host, HostsCluster, JoinToken, RemovedHost } from '../model/host.ts';
+import type { Host, HostsCluster, JoinToken, RemovedHost } from '../model/cluster/host.ts';
 import type { BackupEntry, EditHosts } from '../model/metadata.ts';
 import { canonical } from '../model/canonical.ts';
 import type { Executed, ReplicatedTable } from './table.ts';

@@ -5,8 +5,8 @@
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import { CertificateIndex } from '../model/certificate-index.ts';
-import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/https.ts';
+import { CertificateIndex } from '../model/cluster/certificate-index.ts';
+import type { AcmeAccount, Backoff, Certificate, HostOrder, HttpsEdit } from '../model/cluster/https.ts';
 import type { BackupEntry, EditHttps } from '../model/metadata.ts';
 import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';

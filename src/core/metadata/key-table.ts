@@ -11,7 +11,7 @@ import type { FunctionUid } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { KeyIndex } from '../access/key-index.ts';
-import type { CallerKey } from '../model/access.ts';
+import type { CallerKey } from '../model/functions/access.ts';
 import type { BackupEntry, CreateKey, RevokeKey } from '../model/metadata.ts';
 import { canonical } from '../model/canonical.ts';
 import type { FunctionTable } from './function-table.ts';

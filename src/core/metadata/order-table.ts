@@ -19,7 +19,7 @@
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
-import { runningCanary } from '../model/canary.ts';
+import { runningCanary } from '../model/functions/canary.ts';
 import { isSettled, mainRevision, type FunctionRecord } from '../model/function.ts';
 import type {
   BackupEntry,
@@ -28,8 +28,8 @@ import type {
   FunctionCommand,
   MetadataOutcome,
 } from '../model/metadata.ts';
-import type { LatestChoice, Order, ValueName } from '../model/order.ts';
-import { reaches } from '../model/token.ts';
+import type { LatestChoice, Order, ValueName } from '../model/cluster/order.ts';
+import { reaches } from '../model/cluster/token.ts';
 import { canonical } from '../model/canonical.ts';
 import { changedValues, choosesAll, chosenValues, valuesToChange } from './order-values.ts';
 import type { Executed, Mutation, ReplicatedTable } from './table.ts';

@@ -6,8 +6,13 @@
 import { CAPABILITIES } from '../model/capabilities.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { FunctionCommand } from '../model/metadata.ts';
-import { VALUE_NAMES, type Order, type ValueName } from '../model/order.ts';
-import { asDeployed, SETTING_NAMES, settingsWithEffect, type SettingName } from '../model/settings.ts';
+import { VALUE_NAMES, type Order, type ValueName } from '../model/cluster/order.ts';
+import {
+  asDeployed,
+  SETTING_NAMES,
+  settingsWithEffect,
+  type SettingName,
+} from '../model/functions/settings.ts';
 import { canonical } from '../model/canonical.ts';
 import { deploy, reroute } from './changes.ts';
 
@@ -62,7 +67,10 @@ function isOnlyAccess(changed: readonly ValueName[]): boolean {
   return changed.length > 0 && changed.every((value) => ACCESS_RULES.has(value));
 }
 
-/** Whether an entry of 0.11 has chosen all values. Otherwise it has chosen none. The hashes of logs depend on this rule. */
+/**
+ * Whether an entry of 0.11 has chosen all values. Otherwise it has chosen none. The hashes of logs depend on
+ * this rule.
+ */
 export function choosesAll(command: FunctionCommand, before: State, after: State): boolean {
   const changed = changedValues(before, after).filter((value) => value !== 'preview');
   if (changed.includes('traffic')) return true;

@@ -15,8 +15,8 @@ import {
   SANDBOX_RESOURCES,
   type Quota,
   type Reserved,
-} from '../model/quota.ts';
-import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
+} from '../model/cluster/quota.ts';
+import { prefixRuleAt, type PrefixRule } from '../model/cluster/token.ts';
 import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 

@@ -6,7 +6,7 @@
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { RestoredFunction, RestoreRevision } from '../model/metadata.ts';
-import { asDeployed } from '../model/settings.ts';
+import { asDeployed } from '../model/functions/settings.ts';
 import { canonical } from '../model/canonical.ts';
 import { atBaseline } from './changes.ts';
 import { NO_REQUEST } from './table.ts';

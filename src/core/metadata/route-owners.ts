@@ -8,9 +8,9 @@
  *        other.
  */
 import type { FunctionName } from '../../lib/ids.ts';
-import { patternOf, splitRoute, wildcardOf, type HostRoute } from '../model/host-route.ts';
+import { patternOf, splitRoute, wildcardOf, type HostRoute } from '../model/functions/host-route.ts';
 import type { RouteRefusal } from '../model/metadata.ts';
-import { prefixRuleAt, type PrefixRule } from '../model/token.ts';
+import { prefixRuleAt, type PrefixRule } from '../model/cluster/token.ts';
 
 /** For each host, the functions with routes there, and the number of their routes. */
 class HostUsers {

@@ -15,7 +15,7 @@ import {
   stampOf,
   type DataKey,
   type FunctionSecrets,
-} from '../model/secret.ts';
+} from '../model/functions/secret.ts';
 import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type MetadataLimits, type ReplicatedTable } from './table.ts';
 

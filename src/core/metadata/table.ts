@@ -6,11 +6,11 @@
  */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { Lanes } from '../../lib/lanes.ts';
-import type { KeyChange } from '../model/access.ts';
+import type { KeyChange } from '../model/functions/access.ts';
 import type { FunctionRecord } from '../model/function.ts';
 import type { BackupEntry, MetadataCommand, MetadataOutcome, RequestId } from '../model/metadata.ts';
-import type { Quota } from '../model/quota.ts';
-import type { ApiToken } from '../model/token.ts';
+import type { Quota } from '../model/cluster/quota.ts';
+import type { ApiToken } from '../model/cluster/token.ts';
 
 export type Mutation = Exclude<MetadataCommand, { kind: 'no-op' }>;
 

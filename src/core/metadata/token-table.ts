@@ -6,7 +6,7 @@ import type { Digest } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import type { BackupEntry, CreateToken, RevokeToken } from '../model/metadata.ts';
-import type { ApiToken } from '../model/token.ts';
+import type { ApiToken } from '../model/cluster/token.ts';
 import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 

@@ -4,7 +4,7 @@
  * calls, so that it does not call older code. A stream trigger keeps its position when its subject changes.
  */
 import { percentOf, type FunctionRecord, type Revision } from '../model/function.ts';
-import { identityOf, isSchedule, positionOf, type Trigger } from '../model/trigger.ts';
+import { identityOf, isSchedule, positionOf, type Trigger } from '../model/functions/trigger.ts';
 import { canonical } from '../model/canonical.ts';
 
 /**

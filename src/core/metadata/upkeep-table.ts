@@ -14,7 +14,7 @@ import {
   type Ledger,
   type Receiver,
   type UpkeepEdit,
-} from '../model/upkeep.ts';
+} from '../model/cluster/upkeep.ts';
 import { canonical } from '../model/canonical.ts';
 import { NO_REQUEST, type Executed, type ReplicatedTable } from './table.ts';
 

@@ -8,7 +8,7 @@
  *   CP3  `acceptable` needs evidence too. A lack of evidence for `worse` is not enough.
  */
 import { limits } from '../../lib/limits.ts';
-import { errorRateOf, type Outcomes, type Responses } from '../model/request-counts.ts';
+import { errorRateOf, type Outcomes, type Responses } from '../model/messages/request-counts.ts';
 
 /** A smaller difference of error rates is never a reason to roll back or to wait. */
 const NEGLIGIBLE = 0.01;

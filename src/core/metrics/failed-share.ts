@@ -3,7 +3,7 @@
  * functions with too few requests for that.
  */
 import { limits } from '../../lib/limits.ts';
-import type { CallerOutcomes } from '../model/request-counts.ts';
+import type { CallerOutcomes } from '../model/messages/request-counts.ts';
 
 /**
  * A success counts as recent for this long. That is longer than the gaps that an alert bridges, so that each

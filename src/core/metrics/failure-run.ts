@@ -4,7 +4,7 @@
  * a long poll, so it neither ends nor extends it.
  */
 import { limits } from '../../lib/limits.ts';
-import type { RequestCounts } from '../model/request-counts.ts';
+import type { RequestCounts } from '../model/messages/request-counts.ts';
 
 export interface FailureRun {
   readonly failures: number;

@@ -17,7 +17,7 @@ import {
   type Outcomes,
   type Responses,
   type VisitorCounts,
-} from '../model/request-counts.ts';
+} from '../model/messages/request-counts.ts';
 import { compare, compareDeclined, unserved, type Comparison } from './comparison.ts';
 
 /** All requests of a revision in one step of the canary. */

@@ -5,7 +5,7 @@
  */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
-import type { Latencies, RequestCounts } from '../model/request-counts.ts';
+import type { Latencies, RequestCounts } from '../model/messages/request-counts.ts';
 import { CLIENT_LEFT, RATE_LIMITED } from '../requests/ended-request.ts';
 import { bucketOf } from '../timing/durations.ts';
 import { RevisionTotals, type Totals } from './revision-totals.ts';

@@ -13,7 +13,7 @@ import {
   type Responses,
   type VisitorCounts,
   type VisitorRow,
-} from '../model/request-counts.ts';
+} from '../model/messages/request-counts.ts';
 
 interface Entry {
   readonly row: VisitorRow;

@@ -5,8 +5,8 @@
  * task has the revision id 0, so that no leader publishes it as an endpoint.
  */
 import type { FunctionName, FunctionUid, SandboxId } from '../../lib/ids.ts';
-import type { ResourceSpec } from './resources.ts';
-import type { WrittenFile } from './volume.ts';
+import type { ResourceSpec } from './functions/resources.ts';
+import type { WrittenFile } from './functions/volume.ts';
 
 export const TASK_KINDS = ['run', 'release', 'process'] as const;
 export type TaskKind = (typeof TASK_KINDS)[number];

@@ -2,7 +2,7 @@
  * Compares how full two workers are, by the reserved share of their CPU and memory. The leader uses that to
  * decide whether a sandbox should move to another worker, and to report an uneven cluster.
  */
-import type { ResourceSpec } from '../model/resources.ts';
+import type { ResourceSpec } from '../model/functions/resources.ts';
 import type { Candidate } from './filter.ts';
 import { mostAllocated } from './placement.ts';
 

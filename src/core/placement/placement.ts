@@ -18,7 +18,7 @@
  */
 import type { Prng } from '../../lib/prng.ts';
 import type { PlacementStrategy } from '../model/function.ts';
-import type { ResourceSpec } from '../model/resources.ts';
+import type { ResourceSpec } from '../model/functions/resources.ts';
 import { fits, type Candidate, type FitRequest } from './filter.ts';
 import type { Spread } from './spread.ts';
 
@@ -111,7 +111,8 @@ interface Strategy {
  * To add a policy, edit these files. The compiler or a test fails until each step is done.
  *
  *   1. model/function.ts: add its name to `PLACEMENT_STRATEGIES`, which the schemas and the codec use.
- *   2. model/revision-keys.ts: give it a new capability (model/capabilities.ts) in `PLACEMENT_CAPABILITIES`.
+ *   2. model/functions/revision-keys.ts: give it a new capability (model/capabilities.ts) in
+ *      `PLACEMENT_CAPABILITIES`.
  *   3. This file: add a row. Most policies pass a score to `search`, as `bin-packing` does.
  *   4. test/unit/placement/placement.test.ts: add the workers that it chooses to `CHOSEN`.
  *   5. CHANGELOG.md: name it in the section of the next release.

@@ -5,7 +5,7 @@
  * lines match too, and adds lines of its own.
  */
 import { belongsToCall, stemOf } from '../../lib/call-id.ts';
-import type { LogFilter, LogRecord, LogWindow } from '../model/query.ts';
+import type { LogFilter, LogRecord, LogWindow } from '../model/messages/query.ts';
 import type { RequestRecord } from './record.ts';
 
 /**

@@ -5,7 +5,7 @@
  */
 import type { FunctionName, RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { RoutedRevision } from '../model/function.ts';
-import type { ColdStart } from '../model/timing.ts';
+import type { ColdStart } from '../model/messages/timing.ts';
 import type { RequestTrace } from './trace-context.ts';
 
 /**

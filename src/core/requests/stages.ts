@@ -5,7 +5,7 @@
  * reported.
  */
 import { limits } from '../../lib/limits.ts';
-import type { ColdStart } from '../model/timing.ts';
+import type { ColdStart } from '../model/messages/timing.ts';
 import { stagesOf, totalOf } from '../timing/cold-start.ts';
 import type { EndedRequest, OwnerReport, Send, Stage } from './ended-request.ts';
 

@@ -3,7 +3,7 @@
  * each measured with their own clock. The API and the header `Server-Timing` show the result. A demand is the
  * data plane's message that requests are queued.
  */
-import type { ColdStart, StartTimes } from '../model/timing.ts';
+import type { ColdStart, StartTimes } from '../model/messages/timing.ts';
 
 /** A stage may be negative by this much, because the clocks of two hosts run at slightly different speeds. */
 const TOLERATED_MS = 1;

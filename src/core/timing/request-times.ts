@@ -4,7 +4,7 @@
  * cost nothing.
  */
 import type { RevisionId } from '../../lib/ids.ts';
-import type { ColdStart, RevisionTimes } from '../model/timing.ts';
+import type { ColdStart, RevisionTimes } from '../model/messages/timing.ts';
 import { Durations } from './durations.ts';
 
 interface Measured {

@@ -5,7 +5,7 @@
  * warnings to its replies.
  */
 import { percentOf, type FunctionRecord } from '../model/function.ts';
-import { isSchedule, positionOf, triggerText, type Trigger } from '../model/trigger.ts';
+import { isSchedule, positionOf, triggerText, type Trigger } from '../model/functions/trigger.ts';
 
 /** Returns why the trigger makes no calls, or undefined if a revision with traffic handles them. */
 export function holdReason(record: FunctionRecord, { since }: Trigger): string | undefined {

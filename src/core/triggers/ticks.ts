@@ -12,7 +12,7 @@
  */
 import { limits } from '../../lib/limits.ts';
 import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
-import type { Schedule, SchedulePolicy } from '../model/trigger.ts';
+import type { Schedule, SchedulePolicy } from '../model/functions/trigger.ts';
 
 /**
  * A tick waits at most this long for a previous call that a failover has delayed. That is below the grace, so

@@ -6,7 +6,7 @@
  * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails that wait
  * the same time per unit of weight. So a jail counts as busy in proportion to the one that got the most.
  */
-import { DEFAULT_CPU_MILLIS } from '../model/resources.ts';
+import { DEFAULT_CPU_MILLIS } from '../model/functions/resources.ts';
 
 /**
  * A jail counts as fully busy only from this CPU time per unit of weight between two reviews. The timers of

@@ -2,7 +2,7 @@
  * The account of the log lines that a worker no longer has, so that the reply to a query can show the gap. It
  * has one entry for each function and reason, with the number of lines and their period.
  */
-import type { DiscardedLines, DiscardReason } from '../model/query.ts';
+import type { DiscardedLines, DiscardReason } from '../model/messages/query.ts';
 import type { LineBatch } from './line-queues.ts';
 
 export function discardedOf({ uid, lines }: LineBatch, reason: DiscardReason): DiscardedLines {

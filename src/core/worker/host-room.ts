@@ -3,7 +3,7 @@
  * The worker delays starts by the result, and reports it to the leader (memory-room.ts). A jail is an
  * isolated sandbox, and all jails of a worker may have a common limit.
  */
-import type { MemoryRoom } from '../model/memory-room.ts';
+import type { MemoryRoom } from '../model/messages/memory-room.ts';
 import type { HostMemory } from './types.ts';
 
 /**

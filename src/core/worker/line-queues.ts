@@ -4,7 +4,7 @@
  * so a function that logs too much mostly loses its own.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
-import type { LogOwner, LogRecord } from '../model/query.ts';
+import type { LogOwner, LogRecord } from '../model/messages/query.ts';
 
 const LINE_OVERHEAD = 100;
 /**

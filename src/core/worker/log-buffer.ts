@@ -7,7 +7,7 @@
 import { functionUid, type FunctionUid, type SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
-import type { DiscardedLines, LogOwner, LogRecord } from '../model/query.ts';
+import type { DiscardedLines, LogOwner, LogRecord } from '../model/messages/query.ts';
 import { discardedOf, withDiscarded } from './discarded.ts';
 import { LineQueues, type LineBatch } from './line-queues.ts';
 import type { LogSearch } from './log-search.ts';

@@ -9,9 +9,16 @@
  *   LP2  A function that the query does not select affects no part of the reply.
  */
 import { functionUid } from '../../lib/ids.ts';
-import { NO_FILTER } from '../model/query.ts';
-import type { DiscardedLines, LogFilter, LogOwner, LogQuery, LogRecord, LogReply } from '../model/query.ts';
-import { reaches } from '../model/token.ts';
+import { NO_FILTER } from '../model/messages/query.ts';
+import type {
+  DiscardedLines,
+  LogFilter,
+  LogOwner,
+  LogQuery,
+  LogRecord,
+  LogReply,
+} from '../model/messages/query.ts';
+import { reaches } from '../model/cluster/token.ts';
 import { matchesFilter, overlapsFilter } from '../requests/call-logs.ts';
 import { withDiscarded } from './discarded.ts';
 import { sizeOfLine } from './line-queues.ts';
@@ -64,7 +71,9 @@ export class LogSearch {
     return (wanted === 0 || uid === wanted) && reaches({ prefix }, name);
   }
 
-  /** Call this for every selected function before the search first waits. Later lines belong to the next page. */
+  /**
+   * Call this for every selected function before the search first waits. Later lines belong to the next page.
+   */
   endsAt(cursor: number): void {
     this.#end = Math.max(this.#end, cursor);
   }

@@ -17,10 +17,10 @@
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { canonicalSpec } from '../model/canonical.ts';
-import type { CreateSandbox } from '../model/command.ts';
-import type { MemoryRoom } from '../model/memory-room.ts';
-import { unmeasuredMiB } from '../model/memory.ts';
-import type { WorkerCapacity } from '../model/worker-report.ts';
+import type { CreateSandbox } from '../model/messages/command.ts';
+import type { MemoryRoom } from '../model/messages/memory-room.ts';
+import { unmeasuredMiB } from '../model/functions/memory.ts';
+import type { WorkerCapacity } from '../model/messages/worker-report.ts';
 import { roomOf } from './host-room.ts';
 import type { HostMemory, StartedTemplate } from './types.ts';
 

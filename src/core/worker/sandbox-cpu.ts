@@ -4,7 +4,7 @@
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
-import type { CpuUsage } from '../model/worker-report.ts';
+import type { CpuUsage } from '../model/messages/worker-report.ts';
 
 interface Measured {
   readonly usedMs: number;

@@ -4,7 +4,7 @@
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import type { SandboxStatus } from '../model/sandbox.ts';
-import type { MemoryUsage } from '../model/worker-report.ts';
+import type { MemoryUsage } from '../model/messages/worker-report.ts';
 
 const REPORT_EVERY_MS = 3_000;
 /** A sandbox that has grown by this factor is reported at once. */

@@ -10,8 +10,8 @@
  *   SM3  A required start waits only for starts in progress, whose real size is about to be known.
  */
 import type { SandboxId } from '../../lib/ids.ts';
-import type { CreateSandbox } from '../model/command.ts';
-import { unmeasuredMiB, type MemoryKeys } from '../model/memory.ts';
+import type { CreateSandbox } from '../model/messages/command.ts';
+import { unmeasuredMiB, type MemoryKeys } from '../model/functions/memory.ts';
 
 /** How long a start still counts with its expected size after it is ready, because a function grows with its first requests (SM2). */
 const GROWTH_MS = 1_500;

@@ -4,11 +4,11 @@
  * deployment, a jail is an isolated sandbox, and a template is a process from which sandboxes are cloned.
  */
 import type { Digest, SandboxId } from '../../lib/ids.ts';
-import type { CreateSandbox, Prefetch } from '../model/command.ts';
-import type { Label } from '../model/resources.ts';
+import type { CreateSandbox, Prefetch } from '../model/messages/command.ts';
+import type { Label } from '../model/functions/resources.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 import type { Cloning, SandboxAddress, StartStage } from '../model/sandbox.ts';
-import type { WorkerCapacity, WorkerReport } from '../model/worker-report.ts';
+import type { WorkerCapacity, WorkerReport } from '../model/messages/worker-report.ts';
 
 export interface WorkerCoreOptions {
   readonly incarnation: Incarnation;

@@ -4,7 +4,7 @@
  * length itself, so only a body of unknown length is counted here, as it streams.
  */
 import { withCors } from '../../core/access/cors.ts';
-import type { AccessSettings, CorsRule } from '../../core/model/access.ts';
+import type { AccessSettings, CorsRule } from '../../core/model/functions/access.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { headerOf } from '../http/headers.ts';

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import { judgeClaims } from '../../core/access/jwt-claims.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
-import type { CallerIdentity, JwtRule } from '../../core/model/access.ts';
+import type { CallerIdentity, JwtRule } from '../../core/model/functions/access.ts';
 import { limits } from '../../lib/limits.ts';
 import type { JwtPort, JwtVerdict, KeySet } from '../../ports/jwt.ts';
 import type { Clock } from '../../ports/system.ts';

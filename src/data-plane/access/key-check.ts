@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import type { KeyIndex } from '../../core/access/key-index.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
-import type { CallerIdentity, RoutedKey } from '../../core/model/access.ts';
+import type { CallerIdentity, RoutedKey } from '../../core/model/functions/access.ts';
 import type { Digest, FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 

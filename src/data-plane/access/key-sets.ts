@@ -7,8 +7,8 @@
  */
 import { keySetUrl, type IssuerUsers } from '../../core/access/issuer-users.ts';
 import { RecentMap } from '../../core/access/recent-map.ts';
-import type { JwtRule } from '../../core/model/access.ts';
-import type { Fault } from '../../core/model/condition.ts';
+import type { JwtRule } from '../../core/model/functions/access.ts';
+import type { Fault } from '../../core/model/messages/condition.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 import type { JwtPort, KeySet } from '../../ports/jwt.ts';

@@ -8,9 +8,9 @@
  *   PV2  The call never falls back to another function, unless `allowCalls` lists that one.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import { joinAddress, splitAddress } from '../../core/model/address.ts';
-import { calledName } from '../../core/model/preview.ts';
-import type { Preview } from '../../core/model/settings.ts';
+import { joinAddress, splitAddress } from '../../core/model/functions/address.ts';
+import { calledName } from '../../core/model/functions/preview.ts';
+import type { Preview } from '../../core/model/functions/settings.ts';
 import { isLabel, type FunctionName } from '../../lib/ids.ts';
 
 type Functions = Pick<SpecReplica, 'find' | 'functionAt'>;

@@ -3,10 +3,10 @@
  * project's protected routes. attempt.ts calls it for each request.
  *
  * Other functions may call those routes only while the function is internal. That setting can change after
- * the adapter was packaged, so the data plane applies it. core/model/protected-routes.ts explains the rule,
- * and derives the two fields of the revision that are read here.
+ * the adapter was packaged, so the data plane applies it. core/model/functions/protected-routes.ts explains
+ * the rule, and derives the two fields of the revision that are read here.
  */
-import { functionOf, type CallerIdentity } from '../../core/model/access.ts';
+import { functionOf, type CallerIdentity } from '../../core/model/functions/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import { ACCESS_HEADER, GATEWAY_HEADER, PRIVATE_SUFFIX } from '../../lib/formats.ts';
 import { CALLER_HEADER, headerOf } from '../http/headers.ts';

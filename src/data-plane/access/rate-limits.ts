@@ -5,8 +5,8 @@
  */
 import { clientBehindProxies, clientNetwork } from '../../core/access/client-address.ts';
 import { RateLimiter } from '../../core/access/rate-limiter.ts';
-import type { CallerIdentity, RateLimit, RateUsage } from '../../core/model/access.ts';
-import type { SpecBatch } from '../../core/model/broadcast.ts';
+import type { CallerIdentity, RateLimit, RateUsage } from '../../core/model/functions/access.ts';
+import type { SpecBatch } from '../../core/model/messages/broadcast.ts';
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';

@@ -10,7 +10,7 @@
 import { isInternalAt } from '../../core/access/callers.ts';
 import { scopesToRequest } from '../../core/access/jwt-issuers.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import type { JwtRule } from '../../core/model/access.ts';
+import type { JwtRule } from '../../core/model/functions/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';

@@ -3,7 +3,7 @@
  * makes a request such a call, which reception.ts checks. `X-Baton-Delay` and `Idempotency-Key` are its
  * options, which submissions.ts reads. The parsers of durations also serve for `?wait` and `Retry-After`.
  */
-import type { CallerIdentity } from '../../core/model/access.ts';
+import type { CallerIdentity } from '../../core/model/functions/access.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { limits } from '../../lib/limits.ts';
 import { millisecondsOf } from '../../lib/quantities.ts';

@@ -7,7 +7,7 @@
  */
 import { CallRecords, noStore } from '../../calls/records.ts';
 import { uidOfCall, type CallOrders } from '../../core/model/call.ts';
-import type { Fault } from '../../core/model/condition.ts';
+import type { Fault } from '../../core/model/messages/condition.ts';
 import { compareFence } from '../../core/model/fence.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
 import { explain } from '../../lib/errors.ts';

@@ -22,11 +22,11 @@ import {
   withAttempt,
   type AttemptOutcome,
 } from '../../core/calls/transitions.ts';
-import { revisionOf } from '../../core/model/address.ts';
+import { revisionOf } from '../../core/model/functions/address.ts';
 import { asyncPolicy, isOpen, uidOfCall } from '../../core/model/call.ts';
 import type { AsyncPolicy, CallHead, CallRef, CallRequest, CallResponse } from '../../core/model/call.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
-import { SINCE_HEADER } from '../../core/model/trigger.ts';
+import { SINCE_HEADER } from '../../core/model/functions/trigger.ts';
 import { deliveryOf } from '../../core/requests/stages.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { within } from '../../lib/waiting.ts';

@@ -6,7 +6,7 @@
  */
 import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
 import { compareFence, type Fence } from '../../core/model/fence.ts';
-import { versionOfSettings, type FunctionSettings } from '../../core/model/settings.ts';
+import { versionOfSettings, type FunctionSettings } from '../../core/model/functions/settings.ts';
 import { revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
 import { headerOf } from './headers.ts';

@@ -3,7 +3,7 @@
  * shows how long the request waited, and how long the function took. reply.ts adds it, in the data plane that
  * has sent the request to the sandbox.
  */
-import type { ColdStart } from '../../core/model/timing.ts';
+import type { ColdStart } from '../../core/model/messages/timing.ts';
 import { stagesOf } from '../../core/timing/cold-start.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
 import { headerOf } from './headers.ts';

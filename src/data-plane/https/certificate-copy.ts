@@ -4,7 +4,7 @@
  * plane pulls the changes, which the leader seals (encrypts) for it. The copy is saved to a file, for a
  * restart without a leader.
  */
-import type { CertificatePage, ServedCertificate } from '../../core/model/https.ts';
+import type { CertificatePage, ServedCertificate } from '../../core/model/cluster/https.ts';
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { PublicFront } from '../../ports/public-front.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';

@@ -4,7 +4,7 @@
  * reception.ts gets the value of the HSTS header here.
  */
 import type { RoutedFunction } from '../../core/model/function.ts';
-import { CHALLENGE_PATH } from '../../core/model/https.ts';
+import { CHALLENGE_PATH } from '../../core/model/cluster/https.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import { callerToTell } from '../http/caller.ts';
 

@@ -3,8 +3,8 @@
  * to ACME challenges, redirect plain HTTP to HTTPS, and pass all other requests on to the reception. A port
  * that is taken does not stop the data plane: it is reported as a fault, and tried again.
  */
-import type { Fault } from '../../core/model/condition.ts';
-import type { PublicPorts } from '../../core/model/https.ts';
+import type { Fault } from '../../core/model/messages/condition.ts';
+import type { PublicPorts } from '../../core/model/cluster/https.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
 import type { PublicFront } from '../../ports/public-front.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';

@@ -14,7 +14,7 @@
 import type { Peer } from '../../core/dispatch/peer.ts';
 import type { Failure, Sent } from '../../core/dispatch/retry-table.ts';
 import type { Ticket } from '../../core/dispatch/ticket.ts';
-import type { ConnectionCheck } from '../../core/model/condition.ts';
+import type { ConnectionCheck } from '../../core/model/messages/condition.ts';
 import type { Send } from '../../core/requests/ended-request.ts';
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { HeaderList } from '../../ports/http-front.ts';

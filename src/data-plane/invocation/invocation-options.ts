@@ -4,7 +4,7 @@
  * derive headers from it: those for the sandbox, and those that keep the caller with that sandbox or
  * revision.
  */
-import type { CallerIdentity } from '../../core/model/access.ts';
+import type { CallerIdentity } from '../../core/model/functions/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';

@@ -9,7 +9,7 @@
  */
 import { decodeDemandAck, encodeDataPlaneMessage } from '../../wire/data-plane-codec.ts';
 import { compareFence, type Fence } from '../../core/model/fence.ts';
-import type { RevisionLoad } from '../../core/model/data-plane-report.ts';
+import type { RevisionLoad } from '../../core/model/messages/data-plane-report.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 import { reportBounds } from '../config.ts';

@@ -10,7 +10,7 @@
  * postponed, because the leader is still processing the reports of the workers.
  */
 import type { EndpointReplica } from '../../core/endpoints/endpoint-replica.ts';
-import type { RevisionLoad } from '../../core/model/data-plane-report.ts';
+import type { RevisionLoad } from '../../core/model/messages/data-plane-report.ts';
 import type { RevisionId } from '../../lib/ids.ts';
 import { splitSync, type SyncPart } from '../../wire/data-plane-codec.ts';
 

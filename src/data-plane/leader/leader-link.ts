@@ -9,7 +9,7 @@
 import { BatonError } from '../../lib/errors.ts';
 import type { DataPlaneId } from '../../lib/ids.ts';
 import { compareFence, type Fence, NO_FENCE } from '../../core/model/fence.ts';
-import { LowerBeacons, type LowerBeacon } from '../../core/model/lower-beacons.ts';
+import { LowerBeacons, type LowerBeacon } from '../../core/model/messages/lower-beacons.ts';
 import type { Bus } from '../../ports/bus.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { LeadKind, Subjects } from '../../wire/subjects.ts';

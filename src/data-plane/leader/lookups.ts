@@ -7,7 +7,7 @@
  */
 import { decodeLookupReply, encodeLookup } from '../../wire/data-plane-codec.ts';
 import type { SpecReplica, SpecUpdate } from '../../core/dispatch/spec-replica.ts';
-import type { LookupReply } from '../../core/model/data-plane-report.ts';
+import type { LookupReply } from '../../core/model/messages/data-plane-report.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { Clock, Timer } from '../../ports/system.ts';

@@ -3,7 +3,7 @@
  * them, and reporter.ts lists them in reports. The leader needs them to see which function waits for which
  * (chains.ts).
  */
-import type { NestedCall } from '../../core/model/data-plane-report.ts';
+import type { NestedCall } from '../../core/model/messages/data-plane-report.ts';
 import type { FunctionName, RevisionId } from '../../lib/ids.ts';
 
 /** A call is reported only after this time. Most calls are shorter, and so add nothing to reports. */

@@ -3,9 +3,9 @@
  * parts.ts names the sources of faults, such as failed connections to peers, JWT issuers that do not respond,
  * and ports that are taken. The list and its texts are cut to a bounded size.
  */
-import type { Fault } from '../../core/model/condition.ts';
-import type { PublicPorts } from '../../core/model/https.ts';
-import type { ProcessFacts } from '../../core/model/process-info.ts';
+import type { Fault } from '../../core/model/messages/condition.ts';
+import type { PublicPorts } from '../../core/model/cluster/https.ts';
+import type { ProcessFacts } from '../../core/model/messages/process-info.ts';
 import { limits } from '../../lib/limits.ts';
 
 export interface FaultSource {

@@ -4,7 +4,7 @@
  * doc comments, as lib/exposition.ts describes.
  */
 import { ERRORS } from '../../core/dispatch/retry-table.ts';
-import type { ColdStart } from '../../core/model/timing.ts';
+import type { ColdStart } from '../../core/model/messages/timing.ts';
 import { stagesOf } from '../../core/timing/cold-start.ts';
 import { family } from '../../lib/exposition.ts';
 import { ANSWERS } from '../http/answers.ts';

@@ -15,9 +15,9 @@ import {
   type Peer,
 } from '../../core/dispatch/peer.ts';
 import type { Peers } from '../../core/dispatch/peers.ts';
-import type { Beacon } from '../../core/model/broadcast.ts';
-import type { ConnectionCheck, Fault } from '../../core/model/condition.ts';
-import type { Suspicion } from '../../core/model/data-plane-report.ts';
+import type { Beacon } from '../../core/model/messages/broadcast.ts';
+import type { ConnectionCheck, Fault } from '../../core/model/messages/condition.ts';
+import type { Suspicion } from '../../core/model/messages/data-plane-report.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
 import type { ProbeResult, Upstream } from '../../ports/upstream.ts';
 

@@ -4,8 +4,8 @@
  * stricter checks: `joined` requires that the data plane has reached a leader with its configuration, and
  * `connected` that it has contact with one now.
  */
-import { LOWER_FENCE_MESSAGE } from '../../core/model/lower-beacons.ts';
-import { expirySeries, type ProcessFacts } from '../../core/model/process-info.ts';
+import { LOWER_FENCE_MESSAGE } from '../../core/model/messages/lower-beacons.ts';
+import { expirySeries, type ProcessFacts } from '../../core/model/messages/process-info.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { METRICS_CONTENT_TYPE } from '../../lib/exposition.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';

@@ -1,14 +1,14 @@
 /**
  * Finds the address that a request calls, for reception.ts. An address names a function or one of its
- * revisions (core/model/address.ts). A request gives it in one of three ways: by a host route (a host and
- * path prefix in a function's settings), by the path `/function/<address>[/path]`, or by a `Host` of
+ * revisions (core/model/functions/address.ts). A request gives it in one of three ways: by a host route (a
+ * host and path prefix in a function's settings), by the path `/function/<address>[/path]`, or by a `Host` of
  * `<address>` or `<address>.<domain>`.
  */
 import type { HostMatch } from '../../core/dispatch/host-route-table.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
-import { splitAddress } from '../../core/model/address.ts';
+import { splitAddress } from '../../core/model/functions/address.ts';
 import type { RoutedFunction } from '../../core/model/function.ts';
-import { splitRoute } from '../../core/model/host-route.ts';
+import { splitRoute } from '../../core/model/functions/host-route.ts';
 import { type FunctionName, functionName, isLabel } from '../../lib/ids.ts';
 import { statusRequestOf, type StatusRequest } from '../calls/statuses.ts';
 import type { DataPlaneConfig } from '../config.ts';

@@ -10,7 +10,7 @@
  *   OB2  A request that passes two data planes ends only in the first.
  */
 import type { RoutedRevision } from '../../core/model/function.ts';
-import type { ColdStart } from '../../core/model/timing.ts';
+import type { ColdStart } from '../../core/model/messages/timing.ts';
 import {
   CLIENT_LEFT,
   type EndedRequest,

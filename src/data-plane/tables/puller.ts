@@ -8,7 +8,7 @@
 import { decodePullReply, encodePull } from '../../wire/data-plane-codec.ts';
 import { Assembler } from '../../wire/chunks.ts';
 import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
-import type { PullReply, PullStream } from '../../core/model/data-plane-report.ts';
+import type { PullReply, PullStream } from '../../core/model/messages/data-plane-report.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core/model/fence.ts';
 import type { Clock, Timer } from '../../ports/system.ts';
 import { LATE_REPLY_MS, type LeaderLink } from '../leader/leader-link.ts';

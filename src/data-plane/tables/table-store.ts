@@ -11,7 +11,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { functionUid } from '../../lib/ids.ts';
 import { crc32c } from '../../lib/crc32c.ts';
 import type { SavedTable } from '../../core/endpoints/endpoint-replica.ts';
-import type { SpecSnapshot } from '../../core/model/broadcast.ts';
+import type { SpecSnapshot } from '../../core/model/messages/broadcast.ts';
 import { compareFence } from '../../core/model/fence.ts';
 import {
   decodeEndpointSnapshot,

@@ -23,8 +23,8 @@ import { Visitors } from '../../core/dispatch/visitors.ts';
 import { SpecReplica, type SpecUpdate } from '../../core/dispatch/spec-replica.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core/model/fence.ts';
 import { ReachedQuotas } from '../../core/dispatch/reached-quotas.ts';
-import type { Beacon, EndpointChange, SpecBatch } from '../../core/model/broadcast.ts';
-import { LOWER_FENCE_MESSAGE } from '../../core/model/lower-beacons.ts';
+import type { Beacon, EndpointChange, SpecBatch } from '../../core/model/messages/broadcast.ts';
+import { LOWER_FENCE_MESSAGE } from '../../core/model/messages/lower-beacons.ts';
 import { olderReleaseError } from '../../core/model/older-release.ts';
 import type { Bus, BusMessage, BusSubscription } from '../../ports/bus.ts';
 import type { Clock, Logger, Random, Timer } from '../../ports/system.ts';
@@ -42,7 +42,7 @@ import type { MalformedMessages } from '../monitoring/malformed.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
 import { Puller } from './puller.ts';
 import { decodeTables, encodeTables, SpecEncoder } from './table-store.ts';
-import type { MissingVolume } from '../../core/model/volume.ts';
+import type { MissingVolume } from '../../core/model/functions/volume.ts';
 
 const EXPIRE_EVERY_MS = 10_000;
 /** An unchanged table is written again, so that its file does not look outdated while a leader still confirms it. */

@@ -12,7 +12,7 @@ import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import { Trust } from '../../tls/trust.ts';
 import { rotated } from '../deployment/process-files.ts';
 import { PORTS } from '../deployment/site.ts';
-import { replicaHosts } from './documents.ts';
+import { replicaHosts } from './agent/documents.ts';
 import type { Surroundings } from './machine.ts';
 import type { HostRecord, Received } from './record.ts';
 

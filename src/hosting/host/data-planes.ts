@@ -10,13 +10,13 @@ import { limits } from '../../lib/limits.ts';
 import { hostCores } from '../../os/host-cores.ts';
 import { koffiFile } from '../../os/koffi.ts';
 import { totalMemoryMiB } from '../../os/memory-limits.ts';
-import { demandFreePorts } from './checks.ts';
+import { demandFreePorts } from './setup/checks.ts';
 import { ClusterLink, untilDone } from './cluster-link.ts';
-import { ownPortsAt } from './data-plane-files.ts';
+import { ownPortsAt } from './agent/data-plane-files.ts';
 import { remove } from './files.ts';
 import { restartUntilHealthy, untilServing } from './health.ts';
 import { steady, withProgress, type Surroundings } from './machine.ts';
-import { servicesOf } from './manager.ts';
+import { servicesOf } from './services/manager.ts';
 import { configFile, DATA_PLANES, dataPlaneAt, hostCommand, stateDirectory } from './paths.ts';
 import { memberRecord, receivedFile, updateRecord, withHostLock, type HostRecord } from './record.ts';
 

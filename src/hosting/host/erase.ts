@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { batonProgram } from '../package-root.ts';
 import { namesIn, remove, removeIfEmpty, textOf } from './files.ts';
 import { run, steady, type Surroundings } from './machine.ts';
-import { servicesOf } from './manager.ts';
+import { servicesOf } from './services/manager.ts';
 import {
   filesOfHost,
   peersFile,
@@ -14,9 +14,9 @@ import {
   type HostPaths,
 } from './paths.ts';
 import { recordFile, updateRecord } from './record.ts';
-import { uninstall } from './release.ts';
+import { uninstall } from './releases/release.ts';
 import { SETTINGS_TEMPLATE } from './settings.ts';
-import { removeAccount } from './system-packages.ts';
+import { removeAccount } from './setup/system-packages.ts';
 import { hostSite } from '../volumes.ts';
 
 /** The caller has the host's lock. @returns the operator's own files, which stay */

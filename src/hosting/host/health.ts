@@ -11,10 +11,10 @@ import { Identity } from '../../tls/identity.ts';
 import { PORTS } from '../deployment/site.ts';
 import { getText } from '../get.ts';
 import { untilJetStreamLeads } from '../nats/lone-server.ts';
-import { natsConfOf, nearHost } from './documents.ts';
+import { natsConfOf, nearHost } from './agent/documents.ts';
 import { withProgress, type Surroundings } from './machine.ts';
-import { servicesOf } from './manager.ts';
-import { natsPid } from './nats-reload.ts';
+import { servicesOf } from './services/manager.ts';
+import { natsPid } from './agent/nats-reload.ts';
 import {
   configFile,
   isDataPlane,
@@ -24,7 +24,7 @@ import {
   type HostProcess,
 } from './paths.ts';
 import { demandNotRemoved, receivedFile, statusFile, type AgentStatus, type HostRecord } from './record.ts';
-import type { Service } from './services.ts';
+import type { Service } from './services/services.ts';
 
 const POLL_MS = 100;
 /** A process that does not run refuses at once, so only a slow one uses this. */

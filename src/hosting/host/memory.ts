@@ -1,7 +1,7 @@
 /** Fits the processes of a host to its memory. */
 import { natsMemoryMiB, NEIGHBORS_VARIABLE, neighborsMiB } from '../../lib/host-memory.ts';
 import { totalMemoryMiB } from '../../os/memory-limits.ts';
-import type { Service } from './services.ts';
+import type { Service } from './services/services.ts';
 
 /** Defaults for the environment of a service. */
 export function memoryEnvironment(

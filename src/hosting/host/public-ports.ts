@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { hostAndPort } from '../../lib/host-port.ts';
-import type { Documents } from './documents.ts';
+import type { Documents } from './agent/documents.ts';
 import type { HostRecord } from './record.ts';
 
 /** It is missing if the kernel has no IPv6. */

@@ -10,13 +10,13 @@ import { BatonError, isTransient } from '../../lib/errors.ts';
 import { hostAndPort } from '../../lib/host-port.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
-import { rootClient } from './founding.ts';
+import { rootClient } from './setup/founding.ts';
 import { untilServing } from './health.ts';
 import { run, steady, type Surroundings } from './machine.ts';
-import { servicesOf } from './manager.ts';
+import { servicesOf } from './services/manager.ts';
 import { configFile, hostCommand, stateDirectory } from './paths.ts';
 import { memberRecord, receivedFile, withHostLock, type HostRecord } from './record.ts';
-import { batonIn } from './release.ts';
+import { batonIn } from './releases/release.ts';
 
 const POLL_MS = 250;
 

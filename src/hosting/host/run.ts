@@ -7,7 +7,7 @@ import { sleep } from '../../lib/waiting.ts';
 import { collectAllGarbage } from '../../os/garbage.ts';
 import { restartUntilHealthy, untilServing } from './health.ts';
 import { steady, type Surroundings } from './machine.ts';
-import { servicesOf } from './manager.ts';
+import { servicesOf } from './services/manager.ts';
 import { hostCommand, logsDirectory, processesOf, settingsFile, unitOf } from './paths.ts';
 import {
   acceptedSettingsFile,
@@ -20,8 +20,8 @@ import {
   type HostRecord,
 } from './record.ts';
 import { checkSettings } from './settings.ts';
-import { supervisorPid } from './supervised.ts';
-import { Supervisor } from './supervisor.ts';
+import { supervisorPid } from './services/supervised.ts';
+import { Supervisor } from './services/supervisor.ts';
 
 const RETRY_MS = 1_000;
 

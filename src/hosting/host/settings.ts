@@ -11,7 +11,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { isMap } from '../../lib/objects.ts';
 import { readKeyPair } from '../../tls/files.ts';
 import { PORTS } from '../deployment/site.ts';
-import { documentsOf, type Documents, type Listening, type Section } from './documents.ts';
+import { documentsOf, type Documents, type Listening, type Section } from './agent/documents.ts';
 import { settingsFile, type HostPaths } from './paths.ts';
 import { failedSettingsFile, type HostRecord } from './record.ts';
 

@@ -7,7 +7,7 @@
 import { join, resolve } from 'node:path';
 import { loadLocalCluster, urlOf, type LocalCluster } from '../../config/cluster.ts';
 import { BatonError, explain, isBatonError } from '../../lib/errors.ts';
-import { localNatsWarnings } from '../../lib/nats-version.ts';
+import { localNatsWarnings } from '../../lib/nats/nats-version.ts';
 import { USUAL_PORT } from '../ports.ts';
 import { thisMachine } from '../provision/host.ts';
 import { provision, type Progress } from '../provision/provision.ts';

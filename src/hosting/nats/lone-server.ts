@@ -17,7 +17,7 @@ import type { NatsConnection, TlsOptions } from 'nats';
 import { systemClock } from '../../os/clock.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
-import type { Group, MetaGroup } from '../../lib/jetstream-group.ts';
+import type { Group, MetaGroup } from '../../lib/nats/jetstream-group.ts';
 import { Obstacle, sleep, until, type Attempt } from '../../lib/waiting.ts';
 import { Identity } from '../../tls/identity.ts';
 import { renderNatsConf, type NatsConf } from './render.ts';

@@ -12,7 +12,7 @@ import {
   removalFaultOf,
   storageFaultOf,
   type StorageFault,
-} from '../../lib/jetstream-health.ts';
+} from '../../lib/nats/jetstream-health.ts';
 import { sleep, until } from '../../lib/waiting.ts';
 import { DiskTester } from '../../os/disk.ts';
 import { withServer, type ServerLogin } from './lone-server.ts';

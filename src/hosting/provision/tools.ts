@@ -1,5 +1,5 @@
 /** The servers that baton needs, with pinned versions and checksums. */
-import { DURABLE_NATS } from '../../lib/nats-version.ts';
+import { DURABLE_NATS } from '../../lib/nats/nats-version.ts';
 
 export type ToolName = 'nats-server' | 'toxiproxy-server';
 

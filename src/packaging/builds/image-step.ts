@@ -15,7 +15,7 @@ import { isOnPath } from '../../os/machine.ts';
 import { toolMissing } from '../../images/skopeo.ts';
 import { invalidPath } from '../files/source.ts';
 import type { Project } from '../kinds/project.ts';
-import { ignoresCaches } from './cache-use.ts';
+import { ignoresCaches } from './cache/cache-use.ts';
 import { isNetworkVariable } from './network-variables.ts';
 import { commandText, type ImageStep, type WorkCopy } from './step.ts';
 import { readSourceText } from '../../config/text.ts';

@@ -20,10 +20,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
 import { statOf } from '../files/source.ts';
-import { takeRenewal } from './cache-use.ts';
+import { takeRenewal } from './cache/cache-use.ts';
 import { bootId } from '../../os/boot.ts';
-import type { CacheEntry } from './cache.ts';
-import { hasCompiledWheels } from './compiled-wheels.ts';
+import type { CacheEntry } from './cache/cache.ts';
+import { hasCompiledWheels } from './python/compiled-wheels.ts';
 import { changedInstallerFile, configurationDigests } from './installer-files.ts';
 import { changedInstallerVariable, variableDigests, type VariableDigests } from './installer-variables.ts';
 import {
@@ -34,8 +34,8 @@ import {
   type Inventory,
 } from './inventory.ts';
 import type { Mirror } from './mirror.ts';
-import { dropOwnEnvironment, restoreWorkersEnvironment } from './python-for-steps.ts';
-import { dropOwnPackage } from './python-own-package.ts';
+import { dropOwnEnvironment, restoreWorkersEnvironment } from './python/for-steps.ts';
+import { dropOwnPackage } from './python/own-package.ts';
 import type { Step, Steps, WorkCopy } from './step.ts';
 
 const RECORD = 'inventory.json';

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { statOf } from '../files/source.ts';
-import { digestOf } from './cache.ts';
+import { digestOf } from './cache/cache.ts';
 import { codeOfPackage, scriptedPackages } from './installer-variables.ts';
 import { quotedIn } from './mentions.ts';
 import type { Mirror } from './mirror.ts';

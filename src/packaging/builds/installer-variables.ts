@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import { ownFiles } from '../files/own-files.ts';
 import { manifestOf } from '../node/installed-packages.ts';
-import { digestOf } from './cache.ts';
-import { isCompilerVariable } from './compiled-wheels.ts';
+import { digestOf } from './cache/cache.ts';
+import { isCompilerVariable } from './python/compiled-wheels.ts';
 import { mentionedIn } from './mentions.ts';
-import { installedPackages } from './production-packages.ts';
+import { installedPackages } from './node/production-packages.ts';
 
 const OF_TOOLS =
   /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright)_|\w+flags$)/i;

@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib';
 import { hasReliableTime } from '../files/file-facts.ts';
 import { contains } from '../files/left-out.ts';
 import type { Mirror } from './mirror.ts';
-import { NODE_LOCKS } from './package-manager.ts';
+import { NODE_LOCKS } from './node/package-manager.ts';
 
 const DIRECTORY = 'directory';
 const IN_PACKAGES = /(?:^|\/)(?:node_modules|\.venv)(?:\/|$)/;

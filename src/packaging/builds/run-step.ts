@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path';
 import { unreachable } from '../../lib/assert.ts';
-import { collectStatic } from './django.ts';
+import { collectStatic } from './python/django.ts';
 import { buildGo } from './go-step.ts';
 import { buildImage } from './image-step.ts';
-import { addForeignPackages } from './native-packages.ts';
-import { installAndAsk } from './production-packages.ts';
-import { installPythonPackages, installPythonServers } from './python-install.ts';
+import { addForeignPackages } from './node/native-packages.ts';
+import { installAndAsk } from './node/production-packages.ts';
+import { installPythonPackages, installPythonServers } from './python/install.ts';
 import type { Step, WorkCopy } from './step.ts';
 
 /**

@@ -14,8 +14,8 @@ import { headTextOf, headOf, statOf } from '../files/source.ts';
 import { manifestOf, packageOf } from '../node/installed-packages.ts';
 import { findModule } from '../node/manifest.ts';
 import { mentionedIn } from './mentions.ts';
-import { withDependencies } from './native-packages.ts';
-import { buildScripts, USUAL_OUTPUTS } from './node-steps.ts';
+import { withDependencies } from './node/native-packages.ts';
+import { buildScripts, USUAL_OUTPUTS } from './node/node-steps.ts';
 
 /** The files that show the time of the last build, for frameworks that write to hidden directories. */
 const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];

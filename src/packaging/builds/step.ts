@@ -5,7 +5,7 @@
  */
 import { isBatonError } from '../../lib/errors.ts';
 import { shellWord } from '../files/source.ts';
-import type { Requirements } from './python-requirements.ts';
+import type { Requirements } from './python/requirements.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -86,7 +86,7 @@ export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> 
   readonly action: 'python-packages';
   /** The tool that installs the dependencies, or undefined if the environment gets none. */
   readonly manager: Requirements['manager'] | undefined;
-  /** The absolute path of the project, if its own package is installed too (./python-own-package.ts). */
+  /** The absolute path of the project, if its own package is installed too (./python/own-package.ts). */
   readonly project?: string | undefined;
   readonly target: PythonTarget;
   /** Whether some packages are built from local files. */

@@ -9,8 +9,8 @@ import semver from 'semver';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { findOnPath } from '../../os/machine.ts';
 import { linesOf } from '../files/source.ts';
-import { CacheEntry } from './cache.ts';
-import { PIP_ENV, pipSettingsForUv } from './pip-settings.ts';
+import { CacheEntry } from './cache/cache.ts';
+import { PIP_ENV, pipSettingsForUv } from './python/pip-settings.ts';
 import { commandText, outputOf, type Tool, type WorkCopy } from './step.ts';
 
 export const UV: Tool = { program: 'uv', registry: 'pypi', packages: ['uv>=0.9'], own: '>=0.9' };

@@ -9,8 +9,8 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { contentHash, fileAt, type Entry, type FileContent } from '../artifact/archive.ts';
-import { trimCache } from '../builds/cache-space.ts';
-import { cacheDirectory, CacheEntry, digestOf } from '../builds/cache.ts';
+import { trimCache } from '../builds/cache/cache-space.ts';
+import { cacheDirectory, CacheEntry, digestOf } from '../builds/cache/cache.ts';
 import { scriptSource } from '../python/scripts.ts';
 
 const MODULES_PER_PROCESS = 50;

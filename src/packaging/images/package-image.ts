@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import type { PackOptions } from '../artifact/parts.ts';
-import { withStoredFacts } from '../builds/stored-facts.ts';
+import { withStoredFacts } from '../builds/cache/stored-facts.ts';
 import type { Packaged } from '../packaged.ts';
 import type { Platform } from './platform.ts';
 import { localImage } from './local-image.ts';

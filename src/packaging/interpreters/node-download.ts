@@ -10,9 +10,9 @@ import { extract } from 'tar';
 import { z } from 'zod';
 import { BatonError } from '../../lib/errors.ts';
 import { download, withoutLogin } from '../../os/download.ts';
-import { CacheEntry } from '../builds/cache.ts';
+import { CacheEntry } from '../builds/cache/cache.ts';
 import { statOf } from '../files/source.ts';
-import { ignoresCaches } from '../builds/cache-use.ts';
+import { ignoresCaches } from '../builds/cache/cache-use.ts';
 
 /** The variables that name a mirror for node-gyp, nvm, fnm and n. */
 const MIRROR_VARIABLES = [

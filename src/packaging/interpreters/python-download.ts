@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
-import { CacheEntry } from '../builds/cache.ts';
+import { CacheEntry } from '../builds/cache/cache.ts';
 import type { WorkCopy } from '../builds/step.ts';
 import { toolPath, UV } from '../builds/tools.ts';
 import { entriesOf } from '../files/own-files.ts';

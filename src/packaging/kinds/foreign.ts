@@ -4,7 +4,7 @@
  * other detects the directory, or if its choice could not serve (`needsFramework`).
  */
 import { join, resolve } from 'node:path';
-import { pythonSteps } from '../builds/python-steps.ts';
+import { pythonSteps } from '../builds/python/steps.ts';
 import { findHandler } from '../formats/lambda-handler.ts';
 import { loneHandlersIn } from '../lambda-projects/project.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';

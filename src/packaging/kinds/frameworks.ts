@@ -10,7 +10,7 @@ import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Framework, FrameworkDetectionItem } from '@vercel/frameworks';
 import { assert } from '../../lib/assert.ts';
-import { hasNodePackages, nodeSteps, type NodeBuild } from '../builds/node-steps.ts';
+import { hasNodePackages, nodeSteps, type NodeBuild } from '../builds/node/node-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { findModule } from '../node/manifest.ts';
 import { entriesOf } from '../files/own-files.ts';

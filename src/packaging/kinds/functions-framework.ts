@@ -4,8 +4,8 @@
  * function is deployed as a program that starts this server.
  */
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
-import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
-import { pythonSteps } from '../builds/python-steps.ts';
+import { namesOf, requirementsOf } from '../builds/python/requirements.ts';
+import { pythonSteps } from '../builds/python/steps.ts';
 import { pythonEnvironment } from '../python/python.ts';
 import { shellWord } from '../files/source.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';

@@ -8,8 +8,8 @@
 import { basename, dirname } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { goStep } from '../builds/go-step.ts';
-import { nodeSteps } from '../builds/node-steps.ts';
-import { pythonSteps } from '../builds/python-steps.ts';
+import { nodeSteps } from '../builds/node/node-steps.ts';
+import { pythonSteps } from '../builds/python/steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { findHandler, namedHandler, type LambdaHandler } from '../formats/lambda-handler.ts';
 import { pythonSources } from '../python/sources.ts';

@@ -8,7 +8,7 @@
 import { realpathSync } from 'node:fs';
 import { dirname, extname, join, relative } from 'node:path';
 import { stepsForLine, stepsIfUnprepared } from '../builds/needed-steps.ts';
-import { hasNodePackages, nodeSteps } from '../builds/node-steps.ts';
+import { hasNodePackages, nodeSteps } from '../builds/node/node-steps.ts';
 import { hasSteps, NO_STEPS, type Steps } from '../builds/step.ts';
 import { listed } from '../files/file-choice.ts';
 import { ownFiles } from '../files/own-files.ts';

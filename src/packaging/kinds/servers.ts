@@ -5,7 +5,7 @@
  * static site if it also has a server.
  */
 import { join, relative } from 'node:path';
-import { hasNodePackages } from '../builds/node-steps.ts';
+import { hasNodePackages } from '../builds/node/node-steps.ts';
 import { statOf } from '../files/source.ts';
 import { pagesDirectory } from '../formats/site-directory.ts';
 import { listeningModule } from '../node/listening-module.ts';

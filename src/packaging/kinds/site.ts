@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { nodeSteps } from '../builds/node-steps.ts';
+import { nodeSteps } from '../builds/node/node-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { pagesDirectory, siteDirectory } from '../formats/site-directory.ts';
 import { ownFiles } from '../files/own-files.ts';

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
-import { nodeSteps } from '../builds/node-steps.ts';
+import { nodeSteps } from '../builds/node/node-steps.ts';
 import { commandStep, NO_STEPS, type Steps } from '../builds/step.ts';
 import {
   builtWrangler,

@@ -7,7 +7,7 @@
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { FIRST_LINE } from '../builds/python-environment.ts';
+import { FIRST_LINE } from '../builds/python/environment.ts';
 import { contains } from '../files/left-out.ts';
 import { entriesOf, isDependencies } from '../files/own-files.ts';
 import type { Needs } from '../artifact/plan.ts';

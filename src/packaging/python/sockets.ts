@@ -8,7 +8,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { namesOf, requirementsOf } from '../builds/python-requirements.ts';
+import { namesOf, requirementsOf } from '../builds/python/requirements.ts';
 import { entriesOf } from '../files/own-files.ts';
 import type { Sockets } from './probe.ts';
 

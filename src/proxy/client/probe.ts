@@ -5,7 +5,7 @@
  * The result is evidence about the peer's host. A response, and even a refusal, is an `answer`. A timeout or
  * an unreachable network is `silence`. A failure of this process, or of the name lookup, is `none`.
  */
-import type { ConnectionCheck } from '../../core/model/condition.ts';
+import type { ConnectionCheck } from '../../core/model/messages/condition.ts';
 import { explain } from '../../lib/errors.ts';
 import { readUptime, UPTIME_HEADER } from '../../lib/uptime.ts';
 import { PROBE_PATH, type ProbeResult, type Upstream } from '../../ports/upstream.ts';

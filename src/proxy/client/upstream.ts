@@ -9,7 +9,7 @@
  * and for how long, its server leaves idle connections open.
  */
 import { limits } from '../../lib/limits.ts';
-import type { ConnectionCheck } from '../../core/model/condition.ts';
+import type { ConnectionCheck } from '../../core/model/messages/condition.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type {
   Exchange,

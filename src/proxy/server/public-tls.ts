@@ -4,8 +4,8 @@
  * certificates change while the port is open, and a connection keeps the one that it began with.
  */
 import { createSecureContext, type SecureContext, type TlsOptions, type TLSSocket } from 'node:tls';
-import type { CertificateIndex } from '../../core/model/certificate-index.ts';
-import type { ServedCertificate } from '../../core/model/https.ts';
+import type { CertificateIndex } from '../../core/model/cluster/certificate-index.ts';
+import type { ServedCertificate } from '../../core/model/cluster/https.ts';
 import type { Certificates } from './tls.ts';
 
 export class PublicCertificates {

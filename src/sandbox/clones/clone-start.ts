@@ -3,8 +3,8 @@ import { BatonError } from '../../lib/errors.ts';
 import { until } from '../../lib/waiting.ts';
 import type { StartedSandbox, StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
-import { untilReady, type StartingProgram } from '../process/program-start.ts';
-import { Shim } from '../process/shim-channel.ts';
+import { untilReady, type StartingProgram } from '../process/start/program-start.ts';
+import { Shim } from '../process/javascript/shim-channel.ts';
 import type { Forking } from './templates.ts';
 
 const REACHABLE_POLL_MS = 2;

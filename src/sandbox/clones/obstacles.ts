@@ -3,7 +3,7 @@ import { constants, readdirSync, readlinkSync, statSync } from 'node:fs';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { Loaded, Reopened } from '../../runtime/protocol-clones.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { looksLikePython } from '../process/python-command.ts';
+import { looksLikePython } from '../process/commands/python-command.ts';
 
 export const NOT_COVERED =
   'only JavaScript handlers, exported applications and Python web servers can be cloned';

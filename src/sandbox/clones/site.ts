@@ -1,6 +1,6 @@
 /** The jail of a template, as its clones use it (../jail/clone-site.ts). They share its namespaces. */
-import type { WrittenFiles } from '../process/written-files.ts';
-import type { OomKiller } from '../process/oom-killer.ts';
+import type { WrittenFiles } from '../process/inspection/written-files.ts';
+import type { OomKiller } from '../process/memory/oom-killer.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { BeginClone } from '../../runtime/protocol-clones.ts';
 

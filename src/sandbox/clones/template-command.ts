@@ -4,9 +4,9 @@ import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { NODE_FLAGS } from '../../runtime/protocol-clones.ts';
 import type { StartModule } from '../../runtime/protocol.ts';
 import type { Command, Places } from '../process/place.ts';
-import { freshShimOf, moduleOf, programOf } from '../process/program-command.ts';
-import { withPythonModules } from '../process/python-command.ts';
-import { SHIM, shimArgv } from '../process/stem-cells.ts';
+import { freshShimOf, moduleOf, programOf } from '../process/commands/program-command.ts';
+import { withPythonModules } from '../process/commands/python-command.ts';
+import { SHIM, shimArgv } from '../process/javascript/stem-cells.ts';
 
 /** A jail ends with its command. This shell outlives the template, so that its clones do, and ends with the channel. */
 const OUTLIVING = [

@@ -19,13 +19,13 @@ import { decodeFromTemplate } from '../../runtime/protocol-clones.ts';
 import type { Forked, Loaded, Reopened, ToTemplate } from '../../runtime/protocol-clones.ts';
 import { CHANNEL, type StartModule } from '../../runtime/protocol.ts';
 import type { Hints, Place, Places } from '../process/place.ts';
-import { StartTimer } from '../process/start-timer.ts';
-import { send } from '../process/proc.ts';
+import { StartTimer } from '../process/start/start-timer.ts';
+import { send } from '../process/inspection/proc.ts';
 import { Clone } from './clone.ts';
 import { examineTemplate, jailedProcesses, NOT_COVERED, obstacleInDraws } from './obstacles.ts';
 import type { CloneRoots, CloneSite } from './site.ts';
 import { templateCommand } from './template-command.ts';
-import { memoryLimitOf } from '../../core/model/memory.ts';
+import { memoryLimitOf } from '../../core/model/functions/memory.ts';
 
 const LISTENING_POLL_MS = 100;
 

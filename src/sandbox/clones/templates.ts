@@ -6,7 +6,7 @@ import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import type { SandboxExit, StartRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
-import type { MemoryWatch } from '../process/memory-watch.ts';
+import type { MemoryWatch } from '../process/memory/memory-watch.ts';
 import type { Places } from '../process/place.ts';
 import type { SandboxLifecycle } from '../process/sandbox-lifecycle.ts';
 import type { Clone } from './clone.ts';

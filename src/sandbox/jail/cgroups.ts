@@ -10,19 +10,19 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'no
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { systemClock } from '../../os/clock.ts';
-import { DEFAULT_CPU_MILLIS } from '../../core/model/resources.ts';
+import { DEFAULT_CPU_MILLIS } from '../../core/model/functions/resources.ts';
 import { CpuWeights, type Weight } from '../../core/worker/cpu-weights.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
-import { cgroupMembers } from '../process/cgroup.ts';
+import { cgroupMembers } from '../process/memory/cgroup.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { send } from '../process/proc.ts';
-import { sandboxesShareMiB } from '../process/worker-memory.ts';
+import { send } from '../process/inspection/proc.ts';
+import { sandboxesShareMiB } from '../process/memory/worker-memory.ts';
 import { CGROUPS, CONTROLLERS, delegate, hierarchies, mountCgroups } from './cgroup-home.ts';
 import { Freezer } from './freezer.ts';
 import { quoted, type Keeper } from './keeper.ts';
 import type { CgroupEntry } from './kernel/spawn.ts';
-import { KERNEL_MARGIN } from '../../core/model/memory.ts';
+import { KERNEL_MARGIN } from '../../core/model/functions/memory.ts';
 
 const PREFIX = 'baton-jails-';
 const SHARED = [...CONTROLLERS, 'cpuacct', 'cpuset'];

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { CloneRoots } from '../clones/site.ts';
 import { pathOfDescriptor, type Keeper } from './keeper.ts';
-import type { WrittenFiles } from '../process/written-files.ts';
+import type { WrittenFiles } from '../process/inspection/written-files.ts';
 
 /** @param namespace a descriptor of the jail's mount namespace; this closes it @param sizeMiB of all that one clone writes */
 export async function openCloneRoots(

@@ -7,16 +7,16 @@ import type { SandboxSpec } from '../../core/model/function.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
 import type { CloneAddress, CloneGroup, CloneRoots, CloneSite } from '../clones/site.ts';
-import { cgroupMembers, moveToCgroup } from '../process/cgroup.ts';
-import { send } from '../process/proc.ts';
-import type { WrittenFiles } from '../process/written-files.ts';
+import { cgroupMembers, moveToCgroup } from '../process/memory/cgroup.ts';
+import { send } from '../process/inspection/proc.ts';
+import type { WrittenFiles } from '../process/inspection/written-files.ts';
 import type { CpuShare, JailCgroups } from './cgroups.ts';
 import { openCloneRoots } from './clone-roots.ts';
 import type { Keeper } from './keeper.ts';
 import { jailAccepts } from './kernel/probe.ts';
-import type { SandboxNetwork, SandboxNetworks } from './network.ts';
+import type { SandboxNetwork, SandboxNetworks } from './network/network.ts';
 import { CgroupOomKiller } from './oom-killer.ts';
-import { memoryLimitOf, scratchMiBOf } from '../../core/model/memory.ts';
+import { memoryLimitOf, scratchMiBOf } from '../../core/model/functions/memory.ts';
 
 /** A clone's page tables, and the pages that the template has changed since its fork. */
 const TEMPLATE_MIB_PER_CLONE = 4;

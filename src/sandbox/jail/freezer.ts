@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
-import { cgroupMembers } from '../process/cgroup.ts';
-import { send } from '../process/proc.ts';
+import { cgroupMembers } from '../process/memory/cgroup.ts';
+import { send } from '../process/inspection/proc.ts';
 
 /** Each round finds the processes that were forked during the previous one. */
 const STOP_ROUNDS = 10;

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KILLED_FIRST } from '../../core/worker/kill-score.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { cgroupMembers } from '../process/cgroup.ts';
-import type { OomKiller } from '../process/oom-killer.ts';
+import { cgroupMembers } from '../process/memory/cgroup.ts';
+import type { OomKiller } from '../process/memory/oom-killer.ts';
 
 /** Kubernetes gives the worker a score of its own, and its jails must stay above that. */
 const OWN_SCORE = Math.max(0, Number(textOf('/proc/self/oom_score_adj')));

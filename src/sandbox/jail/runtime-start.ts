@@ -4,8 +4,8 @@
  * so a runtime that stops waiting finds an empty file, and creates no jail.
  */
 import { closeSync, writeFileSync } from 'node:fs';
-import { moveToCgroup } from '../process/cgroup.ts';
-import { childrenOf, send } from '../process/proc.ts';
+import { moveToCgroup } from '../process/memory/cgroup.ts';
+import { childrenOf, send } from '../process/inspection/proc.ts';
 import type { Keeper } from './keeper.ts';
 import { createLeased } from './kernel/lease.ts';
 import { RuntimeProcess } from './kernel/runtime-process.ts';

@@ -1,7 +1,7 @@
 /** The secret files of a jail. */
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { imageProgram } from '../images/image-program.ts';
-import { writeSecretFiles } from '../process/secrets.ts';
+import { writeSecretFiles } from '../process/commands/secrets.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Applies the rule of process/stopping.ts to the three kinds of jails. Each function resolves when its work is done, or the jail has ended. */
 import { systemClock } from '../../os/clock.ts';
 import { until } from '../../lib/waiting.ts';
-import { childrenOf, groupOf, hasDefaultAction, send } from '../process/proc.ts';
-import { descendantsOf, treesAt, treesIn } from '../process/process-tree.ts';
+import { childrenOf, groupOf, hasDefaultAction, send } from '../process/inspection/proc.ts';
+import { descendantsOf, treesAt, treesIn } from '../process/inspection/process-tree.ts';
 import { programsAt, stopProcesses, type Stoppable } from '../process/stopping.ts';
 
 const POLLING = { everyMs: 50 };

@@ -3,7 +3,7 @@
  * others let a child finish its job. Both look alike from outside, so each guess is logged with the key that overrides it.
  */
 import type { SandboxSpec } from '../../core/model/function.ts';
-import { descendantsOf, nameOf, type TreeProcess } from './process-tree.ts';
+import { descendantsOf, nameOf, type TreeProcess } from './inspection/process-tree.ts';
 
 const NAMED = 3;
 

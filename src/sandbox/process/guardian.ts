@@ -18,8 +18,8 @@ import { join, resolve } from 'node:path';
 import { ProcessGroups, survivingGroups } from '../../os/process-groups.ts';
 import { memoryDirectory } from '../../os/temporary.ts';
 import type { Logger } from '../../ports/system.ts';
-import { cgroupMembers, cgroupsLike, makeCgroup, removeCgroup } from './cgroup.ts';
-import { commandLines, killWhere } from './proc.ts';
+import { cgroupMembers, cgroupsLike, makeCgroup, removeCgroup } from './memory/cgroup.ts';
+import { commandLines, killWhere } from './inspection/proc.ts';
 
 export const MARK = 'BATON_WORKER_LIFE';
 /** Short, because a mark and a sandbox's id of up to 63 characters have to follow it in a socket's path. */

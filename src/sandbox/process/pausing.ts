@@ -7,9 +7,9 @@ import type { ResumeRequest } from '../../ports/sandbox-driver.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { Activity } from '../../runtime/protocol.ts';
 import type { Enclosure } from './place.ts';
-import { isReady, statusAt } from './readiness.ts';
+import { isReady, statusAt } from './start/readiness.ts';
 import type { SandboxLifecycle } from './sandbox-lifecycle.ts';
-import type { Shim } from './shim-channel.ts';
+import type { Shim } from './javascript/shim-channel.ts';
 
 const POLL_MS = 25;
 const STOPPING = 'it is stopping';

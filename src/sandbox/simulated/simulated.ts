@@ -1,5 +1,5 @@
 /** Sandboxes that take time to start and do nothing: for scale tests and the simulator, many in one process. */
-import { processExit, type DescribedExit } from '../../core/model/exit.ts';
+import { processExit, type DescribedExit } from '../../core/model/messages/exit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';

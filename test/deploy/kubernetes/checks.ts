@@ -1,6 +1,6 @@
 /** Connects to baton on Kubernetes, and checks its state. */
 import assert from 'node:assert/strict';
-import type { StatusView } from '../../../src/cli/commands/status.ts';
+import type { StatusView } from '../../../src/cli/commands/inspect/status.ts';
 import { block } from '../../setup/manual.ts';
 import { eventually, type Shell } from '../steps.ts';
 

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { OutputFiles } from '../../../src/adapters/output-file/output-file.ts';
-import { NO_FILTER, type LogQuery, type LogReply } from '../../../src/core/model/query.ts';
+import { NO_FILTER, type LogQuery, type LogReply } from '../../../src/core/model/messages/query.ts';
 import { LogSearch } from '../../../src/core/worker/log-search.ts';
 import { functionUid, sandboxId, type FunctionUid } from '../../../src/lib/ids.ts';
 import { FORMAT_4, type Line } from '../../fixtures/format-4/written.ts';

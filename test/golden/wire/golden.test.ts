@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { MetadataState, type MetadataSnapshot } from '../../../src/core/metadata/metadata-state.ts';
-import type { FunctionSpecOfFormat1 } from '../../../src/core/model/format-1.ts';
+import type { FunctionSpecOfFormat1 } from '../../../src/core/model/functions/format-1.ts';
 import type { FunctionRecord, FunctionSpec, Revision } from '../../../src/core/model/function.ts';
 import type { ProposedCommand, PutFunctionOfFormat1 } from '../../../src/core/model/metadata.ts';
 import type { RaftBody, RaftMessage } from '../../../src/core/raft/types.ts';

@@ -5,7 +5,7 @@ import Module from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { functionUid, revisionId } from '../../../src/lib/ids.ts';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import { callOnce, makeBench, type Bench } from './harness.ts';

@@ -18,7 +18,7 @@ import type {
   StartedSandbox,
 } from '../../../src/ports/sandbox-driver.ts';
 import type { Clock } from '../../../src/ports/system.ts';
-import type { SecretValue } from '../../../src/core/model/secret.ts';
+import type { SecretValue } from '../../../src/core/model/functions/secret.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 
 export const ROOT: string = fileURLToPath(new URL('../../..', import.meta.url));

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { pidsWhere } from '../../../src/sandbox/process/proc.ts';
+import { pidsWhere } from '../../../src/sandbox/process/inspection/proc.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { call, isAlive, makeBench, open, ROOT, runaways, RUNAWAY, type Bench } from './harness.ts';
 

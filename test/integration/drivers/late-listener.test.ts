@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
-import { progressOf, type StartingProgram } from '../../../src/sandbox/process/program-start.ts';
+import { progressOf, type StartingProgram } from '../../../src/sandbox/process/start/program-start.ts';
 
 const LISTEN = `const server = net.createServer().listen(0, '127.0.0.1', () => console.log(String(server.address().port)));`;
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { HOOKED_PYTHON } from '../../jails/clones.ts';
 import {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { MemoryWatch } from '../../../src/sandbox/process/memory-watch.ts';
+import { MemoryWatch } from '../../../src/sandbox/process/memory/memory-watch.ts';
 
 /** Holds 20 MB, and forks four children. All end with their input. */
 const FORKS = 'model=$(printf "%20000000s"); for i in 1 2 3 4; do read -r <&0 & done; echo; wait';

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { hostCores } from '../../../src/os/host-cores.ts';
-import { countComputing, threadsBelow } from '../../../src/sandbox/process/runnable.ts';
+import { countComputing, threadsBelow } from '../../../src/sandbox/process/inspection/runnable.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import { call, makeBench, program, type Beginning, type Bench } from './harness.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { makeCgroup, removeCgroup } from '../../../src/sandbox/process/cgroup.ts';
+import { makeCgroup, removeCgroup } from '../../../src/sandbox/process/memory/cgroup.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { isAlive, nodeProgram, ROOT, RUNAWAY } from './harness.ts';
 

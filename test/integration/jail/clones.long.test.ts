@@ -1,6 +1,6 @@
 /** Run it under each supported version of Node. */
 import { expect, onTestFinished, test } from 'vitest';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { LANGUAGES, valuesOf } from '../../jails/clones.ts';
 import { makeBench } from '../drivers/harness.ts';

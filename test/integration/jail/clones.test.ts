@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { WrittenHandler } from '../../../src/ports/sandbox-driver.ts';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { behindEntry } from '../../../src/sandbox/tls-listener/behind-entry.ts';
 import type { Entry } from '../../../src/sandbox/tls-listener/entry.ts';
 import { freeRange } from '../../fixtures/free-range.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { batonProgram } from '../../../src/hosting/package-root.ts';
 import { freePorts } from '../../../src/hosting/ports.ts';
-import { examineHost, notIsolated } from '../../../src/sandbox/jail/host.ts';
+import { examineHost, notIsolated } from '../../../src/sandbox/jail/checks/host.ts';
 import { jailsFor } from '../../../src/bin/processes/jails.ts';
 import type { WorkerFile } from '../../../src/config/worker.ts';
 import type { Logger } from '../../../src/ports/system.ts';

@@ -5,7 +5,7 @@ import { batonProgram } from '../../../src/hosting/package-root.ts';
 import { isAllowed, Machine, shell } from './machine.ts';
 
 const JAILS = new URL('../../../dist/src/bin/processes/jails.js', import.meta.url).href;
-const WATCH = new URL('../../../dist/src/sandbox/jail/network-watch.js', import.meta.url).href;
+const WATCH = new URL('../../../dist/src/sandbox/jail/network/watch.js', import.meta.url).href;
 const canRun = isAllowed && spawnSync('crun', ['--version']).status === 0;
 let machine: Machine;
 

@@ -1,7 +1,7 @@
 /** The order in which the kernel would kill jails. The chaos scenario `memory` lets it happen. */
 import { expect, onTestFinished, test } from 'vitest';
 import { textOf } from '../../../src/os/kernel-files.ts';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { call, makeBench, type Started } from '../drivers/harness.ts';
 

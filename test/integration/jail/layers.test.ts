@@ -6,7 +6,7 @@ import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
 import { syncAndMark } from '../../../src/sandbox/artifacts/synced-mark.ts';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { JAIL_USERS } from '../../../src/sandbox/jail/jail-users.ts';
 import { findInArtifact } from '../../../src/sandbox/layers.ts';
 import { freeRange } from '../../fixtures/free-range.ts';

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { NetworkSettings } from '../../../src/sandbox/jail/network.ts';
+import type { NetworkSettings } from '../../../src/sandbox/jail/network/network.ts';
 
 const PEER = fileURLToPath(new URL('./peer.mjs', import.meta.url));
 const NETWORKS = fileURLToPath(new URL('./networks.mjs', import.meta.url));

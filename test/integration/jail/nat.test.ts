@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { HOST, isAllowed, Machine, NEIGHBOUR, shell } from './machine.ts';
 
-const OWN_ADDRESS = new URL('../../../dist/src/hosting/host/own-address.js', import.meta.url).href;
+const OWN_ADDRESS = new URL('../../../dist/src/hosting/host/setup/own-address.js', import.meta.url).href;
 const PUBLIC = '192.0.2.7';
 let machine: Machine;
 

@@ -7,7 +7,7 @@ import {
   SandboxNetworks,
   type SandboxNetwork,
   type SandboxNetworksOptions,
-} from '../../../src/sandbox/jail/network.ts';
+} from '../../../src/sandbox/jail/network/network.ts';
 import type { PublicPort } from '../../../src/lib/host-ports.ts';
 import type { SandboxId } from '../../../src/lib/ids.ts';
 import { PortCursor } from '../../../src/sandbox/process/ports.ts';

@@ -5,7 +5,7 @@
 import { systemClock } from '../../../dist/src/os/clock.js';
 import { prng } from '../../../dist/src/lib/prng.js';
 import { Keeper, quoted } from '../../../dist/src/sandbox/jail/keeper.js';
-import { SandboxNetworks } from '../../../dist/src/sandbox/jail/network.js';
+import { SandboxNetworks } from '../../../dist/src/sandbox/jail/network/network.js';
 import { PortCursor } from '../../../dist/src/sandbox/process/ports.js';
 
 const [folder, settings] = process.argv.slice(2);

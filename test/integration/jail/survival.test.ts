@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { examineHost } from '../../../src/sandbox/jail/host.ts';
+import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
 import { holdingsOf, NOTHING, workerOf } from '../../jails/holdings.ts';
 import { temporaryDirectory } from '../../unit/sandbox/fixtures.ts';

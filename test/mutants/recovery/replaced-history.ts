@@ -24,7 +24,7 @@ export const replacedHistory: readonly Mutant[] = [
     replace: 'fence.term === own.term && isAhead && own.term < 0',
   }),
   mutant('lower-fence-unreported', 'workers and data planes ignore a lower term for ever', {
-    file: 'src/core/model/lower-beacons.ts',
+    file: 'src/core/model/messages/lower-beacons.ts',
     find: 'count % REPORT_EVERY === 0',
     replace: 'count % REPORT_EVERY < 0',
   }),

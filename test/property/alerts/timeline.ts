@@ -1,6 +1,13 @@
-/** Runs a tracker as the leader does, in steps of virtual time, with changes of leader and failed deliveries. */
+/**
+ * Runs a tracker as the leader does, in steps of virtual time, with changes of leader and failed deliveries.
+ */
 import { AlertTracker, type Message } from '../../../src/core/alerts/tracker.ts';
-import { EMPTY_LEDGER, type AlertFormat, type Finding, type Ledger } from '../../../src/core/model/upkeep.ts';
+import {
+  EMPTY_LEDGER,
+  type AlertFormat,
+  type Finding,
+  type Ledger,
+} from '../../../src/core/model/cluster/upkeep.ts';
 
 export const STEP_MS = 5_000;
 export const AFTER_MS = 60_000;

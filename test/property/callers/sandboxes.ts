@@ -8,7 +8,7 @@ import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'n
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { DrainingServer } from '../../../src/runtime/draining-server.ts';
+import { DrainingServer } from '../../../src/runtime/server/draining-server.ts';
 import type { SandboxAddress } from '../../../src/core/model/sandbox.ts';
 
 /** Longer than any test waits. */

@@ -6,7 +6,7 @@ import { ok } from 'node:assert/strict';
 import type { Dispatcher } from '../../../src/core/dispatch/dispatcher.ts';
 import { Routes } from '../../../src/core/dispatch/routes.ts';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
-import type { EndpointChange } from '../../../src/core/model/broadcast.ts';
+import type { EndpointChange } from '../../../src/core/model/messages/broadcast.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { functionUid, revisionId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';

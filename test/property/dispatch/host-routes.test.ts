@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { HostRouteTable } from '../../../src/core/dispatch/host-route-table.ts';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
-import { patternOf, type HostRoute } from '../../../src/core/model/host-route.ts';
+import { patternOf, type HostRoute } from '../../../src/core/model/functions/host-route.ts';
 import { routed } from '../../unit/dispatch/fixtures.ts';
 
 const RUNS = { seed: 34, numRuns: 200 };

@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CommandSession } from '../../../src/core/fleet/command-session.ts';
-import type { CommandEnvelope, WorkerCommand } from '../../../src/core/model/command.ts';
+import type { CommandEnvelope, WorkerCommand } from '../../../src/core/model/messages/command.ts';
 import { compareFence, NO_FENCE, orderIncarnation, type Fence } from '../../../src/core/model/fence.ts';
-import type { WorkerHeartbeat } from '../../../src/core/model/worker-report.ts';
+import type { WorkerHeartbeat } from '../../../src/core/model/messages/worker-report.ts';
 import type { WorkerEffect } from '../../../src/core/worker/types.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { sandboxId, type SandboxId } from '../../../src/lib/ids.ts';

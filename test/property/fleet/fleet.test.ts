@@ -1,11 +1,18 @@
-/** A worker that starts and ends sandboxes, and a leader's view of it behind a bus that loses, repeats and reorders. */
+/**
+ * A worker that starts and ends sandboxes, and a leader's view of it behind a bus that loses, repeats and
+ * reorders.
+ */
 import { ok } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WorkerView } from '../../../src/core/fleet/worker-view.ts';
 import type { Incarnation } from '../../../src/core/model/fence.ts';
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';
-import type { RevisionCounts, WorkerHeartbeat, WorkerReport } from '../../../src/core/model/worker-report.ts';
+import type {
+  RevisionCounts,
+  WorkerHeartbeat,
+  WorkerReport,
+} from '../../../src/core/model/messages/worker-report.ts';
 import { CachedArtifacts } from '../../../src/core/worker/cached-artifacts.ts';
 import { sandboxId, workerId, type Digest } from '../../../src/lib/ids.ts';
 import { heartbeat, inventory, status } from '../../unit/fleet/fixtures.ts';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';
-import type { WorkerReport } from '../../../src/core/model/worker-report.ts';
+import type { WorkerReport } from '../../../src/core/model/messages/worker-report.ts';
 import { dataPlaneId, revisionId, workerId, type SandboxId } from '../../../src/lib/ids.ts';
 import { Stage } from '../../unit/leader/stage.ts';
 

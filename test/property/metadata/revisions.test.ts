@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { canonical } from '../../../src/core/model/canonical.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { RememberedRequest } from '../../../src/core/metadata/request-table.ts';
-import type { FunctionRecordOfFormat1 } from '../../../src/core/model/format-1.ts';
+import type { FunctionRecordOfFormat1 } from '../../../src/core/model/functions/format-1.ts';
 import type { FunctionRecord, Revision } from '../../../src/core/model/function.ts';
 import type {
   DeleteFunction,

@@ -1,7 +1,7 @@
 /** A caller's request: it ends once, in one way (LEDGER). */
 import type { RejectReason } from '../../../src/core/dispatch/effects.ts';
 import { functionName, type FunctionName } from '../../../src/lib/ids.ts';
-import { splitAddress } from '../../../src/core/model/address.ts';
+import { splitAddress } from '../../../src/core/model/functions/address.ts';
 import type { RoutedRevision } from '../../../src/core/model/function.ts';
 import type { ErrorReason } from '../../../src/data-plane/http/answers.ts';
 

@@ -3,7 +3,7 @@
  * cores, and roles/role-cluster.ts with the production roles in the simulator. Both have the same members,
  * steps and properties.
  */
-import type { Cordon } from '../../../src/core/model/command.ts';
+import type { Cordon } from '../../../src/core/model/messages/command.ts';
 import type { FunctionRecord } from '../../../src/core/model/function.ts';
 import {
   dataPlaneId,

@@ -1,6 +1,6 @@
 /** Previews with the real roles: their calls, their secrets, and their expiry over a failover. */
 import { expect, it } from 'vitest';
-import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import { VOUCHERS } from '../world.ts';
 import { CallCluster } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** The removal of dead ephemeral hosts, by the real leader. Hosts join through its API, and their agents only poll. */
 import { assert, expect, it } from 'vitest';
 import type { HostsBackend } from '../../../src/api/server/hosts-backend.ts';
-import { ROOT } from '../../../src/core/model/token.ts';
+import { ROOT } from '../../../src/core/model/cluster/token.ts';
 import type { HostCrypto } from '../../../src/ports/host-crypto.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { keysOf } from '../../unit/hosts/world.ts';

@@ -1,7 +1,7 @@
 /** Lists and deployments beside many other functions, and on a leader whose lease lapses. */
 import { assert, expect, it } from 'vitest';
 import { hostsIn } from '../../../src/api/client/preview-hosts.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { PROJECT_VARIABLE } from '../../../src/lib/formats.ts';
 import type { PutFunctionRequest } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { ARTIFACT } from '../clients.ts';

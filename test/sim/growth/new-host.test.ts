@@ -1,7 +1,7 @@
 /** Eight functions run on the first host, and then further hosts become available. */
 import { describe, expect, it } from 'vitest';
-import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
-import { unevenText } from '../../../src/api/resources/status-texts.ts';
+import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
+import { unevenText } from '../../../src/api/resources/problems/status-texts.ts';
 import { HostsCluster } from './cluster.ts';
 
 const NAMES = Array.from({ length: 8 }, (_, i) => `app${i}`);

@@ -1,5 +1,5 @@
 /** The rows of the table of workloads. Ordinary ones run well without any controller; the others are real overloads. */
-import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
 import { IMPATIENT, type Caller, type Hardware, type Shop } from './shop.ts';
 
 export interface Workload extends Hardware {

@@ -1,8 +1,8 @@
 /** Commands that change one function, with the requests that the command line, or a client of the API, makes for them. */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
-import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
-import { SETTING_NAMES } from '../../../src/core/model/settings.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
+import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
+import { SETTING_NAMES } from '../../../src/core/model/functions/settings.ts';
 import { BatonError, explain, isBatonError, isTransient } from '../../../src/lib/errors.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
 import type { CallCluster } from '../calls/cluster.ts';

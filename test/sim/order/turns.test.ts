@@ -1,7 +1,7 @@
 /** No command waits for the trial of an earlier one, whichever kind the two are. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain } from '../../../src/lib/errors.ts';
 import { CallCluster } from '../calls/cluster.ts';
 import { ARTIFACT } from '../clients.ts';

@@ -1,6 +1,6 @@
 /** The operator of one function. It records its commands, and the code that they have chosen, in the function's history. */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain, isBatonError, isTransient } from '../../../src/lib/errors.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { ARTIFACT } from '../clients.ts';

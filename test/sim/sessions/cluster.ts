@@ -9,7 +9,7 @@ import {
   type Subject,
 } from '../../../chaos/sessions/cluster.ts';
 import type { StreamEnd } from '../../../chaos/verifiers/sessions.ts';
-import type { WrittenDocument } from '../../../src/api/resources/spec.ts';
+import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import { CallCluster, locationOf } from '../calls/cluster.ts';
 import type { SimOptions } from '../options.ts';

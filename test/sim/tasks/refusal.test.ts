@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain } from '../../../src/lib/errors.ts';
 import { ARTIFACT } from '../clients.ts';
 import { drawOptions } from '../options.ts';

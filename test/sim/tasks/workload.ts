@@ -9,7 +9,7 @@
  * of those in witness.ts, has a mutant.
  */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain, isBatonError, isTransient } from '../../../src/lib/errors.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import type { Prng } from '../../../src/lib/prng.ts';

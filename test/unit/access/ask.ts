@@ -1,6 +1,6 @@
 /** Requests to a data plane whose function has access settings. */
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import type { HeaderList } from '../../../src/ports/http-front.ts';
 import { SimFront } from '../../sim/sim-http.ts';
 import { ant, Plane } from '../data-plane/plane-fixture.ts';

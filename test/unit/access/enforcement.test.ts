@@ -6,7 +6,7 @@ import {
   settingsWithEffect,
   type FunctionSettings,
   type SettingName,
-} from '../../../src/core/model/settings.ts';
+} from '../../../src/core/model/functions/settings.ts';
 import { VOUCHER_HEADER } from '../../../src/lib/voucher-header.ts';
 import type { InboundRequest } from '../../../src/ports/http-front.ts';
 import { VoucherSigner } from '../../../src/wire/voucher.ts';

@@ -1,6 +1,6 @@
 /** The responses of a data plane for functions with access settings. */
 import { expect, it } from 'vitest';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import type { HeaderList } from '../../../src/ports/http-front.ts';
 import { routed } from '../dispatch/fixtures.ts';
 import { planeWith, type Ask } from './ask.ts';

@@ -1,7 +1,7 @@
 /** Tokens as the common issuers write them, against rules as users write them. */
 import { expect, it } from 'vitest';
-import { jwt } from '../../../src/api/resources/access-settings.ts';
-import { settingWarnings } from '../../../src/api/resources/spec-warnings.ts';
+import { jwt } from '../../../src/api/resources/function-keys/access-settings.ts';
+import { settingWarnings } from '../../../src/api/resources/documents/spec-warnings.ts';
 import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
 import { demandNoStrangers } from '../../../src/control-plane/functions/setting-checks.ts';
 import { judgeClaims } from '../../../src/core/access/jwt-claims.ts';

@@ -3,7 +3,7 @@ import { SignJWT, UnsecuredJWT } from 'jose';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { joseJwt } from '../../../src/adapters/jwt/jose-jwt.ts';
 import { systemClock } from '../../../src/os/clock.ts';
-import type { JwtRule } from '../../../src/core/model/access.ts';
+import type { JwtRule } from '../../../src/core/model/functions/access.ts';
 import { JwtCheck } from '../../../src/data-plane/access/jwt-check.ts';
 import { KeySets } from '../../../src/data-plane/access/key-sets.ts';
 import { limits } from '../../../src/lib/limits.ts';

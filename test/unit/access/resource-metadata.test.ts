@@ -1,6 +1,6 @@
 /** How a client without a token finds the issuer of a function with `access: jwt` (RFC 9728). */
 import { expect, it } from 'vitest';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import { PROXY } from '../data-plane/plane-fixture.ts';
 import { routed } from '../dispatch/fixtures.ts';
 import { planeWith, type Ask } from './ask.ts';

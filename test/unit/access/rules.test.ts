@@ -1,13 +1,13 @@
 /** The pure parts of access: settings as users write them, token buckets, client addresses, origins, and the table of keys. */
 import { describe, expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { admitsCaller } from '../../../src/core/access/callers.ts';
 import { clientBehindProxies, clientNetwork } from '../../../src/core/access/client-address.ts';
 import { allowsOrigin } from '../../../src/core/access/cors.ts';
 import { RateLimiter } from '../../../src/core/access/rate-limiter.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { CorsRule } from '../../../src/core/model/access.ts';
-import { settingsAfter, type FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { CorsRule } from '../../../src/core/model/functions/access.ts';
+import { settingsAfter, type FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import { functionName, functionUid } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';

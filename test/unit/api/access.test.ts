@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { newSecret } from '../../../src/api/resources/token-secret.ts';
+import { newSecret } from '../../../src/api/resources/credentials/token-secret.ts';
 import { demandApi } from '../../../src/api/server/access.ts';
 
 const SECRET = newSecret();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { applicationUrls } from '../../../src/api/resources/application-urls.ts';
-import { callersOf } from '../../../src/api/resources/function-views.ts';
+import { applicationUrls } from '../../../src/api/resources/views/application-urls.ts';
+import { callersOf } from '../../../src/api/resources/views/function-views.ts';
 import type { DataPlaneRow } from '../../../src/core/leader/types.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { adapterEntry } from '../../../src/packaging/formats/keys.ts';

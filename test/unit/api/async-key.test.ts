@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 
 const parsed = (async: unknown): unknown =>
   parseFunctionDocument({ name: 'a', artifact: 'a'.repeat(64), entry: 'index.mjs', async }).settings.async;

@@ -1,7 +1,7 @@
 /** A value outside its bounds is refused with the bound, in the unit of its key. */
 import { expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
-import { canonicalDocument } from '../../../src/api/resources/written.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
+import { canonicalDocument } from '../../../src/api/resources/documents/written.ts';
 
 it.each([
   [{ timeout: '2h' }, 'timeoutMs: must be at most 3600000 ms (1h)'],

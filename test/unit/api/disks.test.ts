@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Processes } from '../../../src/api/resources/certificate-views.ts';
-import { disksOf } from '../../../src/api/resources/disks.ts';
-import { NO_DISK_USE, type DiskUse } from '../../../src/core/model/condition.ts';
+import type { Processes } from '../../../src/api/resources/views/certificate-views.ts';
+import { disksOf } from '../../../src/api/resources/problems/disks.ts';
+import { NO_DISK_USE, type DiskUse } from '../../../src/core/model/messages/condition.ts';
 import { directoryBytes } from '../../../src/os/disk.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 

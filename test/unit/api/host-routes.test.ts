@@ -1,7 +1,7 @@
 /** The key `routes`, as people write it. */
 import { expect, it } from 'vitest';
-import { documentFromWire, writtenToWire } from '../../../src/api/resources/document.ts';
-import { settingWarnings } from '../../../src/api/resources/spec-warnings.ts';
+import { documentFromWire, writtenToWire } from '../../../src/api/resources/documents/document.ts';
+import { settingWarnings } from '../../../src/api/resources/documents/spec-warnings.ts';
 import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
 
 const parse = (keys: object): unknown =>

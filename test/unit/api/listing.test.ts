@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../src/os/clock.ts';
 import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
 import { ApiService } from '../../../src/api/server/service.ts';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { SLICE_ROWS } from '../../../src/lib/slices.ts';
 
 it('a list of functions looks at the leader and its data planes once, and lets timers run between its slices', async () => {

@@ -1,8 +1,8 @@
 /** The problems that follow from the conditions of processes. */
 import { expect, it } from 'vitest';
-import { findProblems, type ProblemFacts } from '../../../src/api/resources/problems.ts';
+import { findProblems, type ProblemFacts } from '../../../src/api/resources/problems/problems.ts';
 import type { DataPlaneRow, WorkerRow } from '../../../src/core/leader/types.ts';
-import type { Condition, Fault } from '../../../src/core/model/condition.ts';
+import type { Condition, Fault } from '../../../src/core/model/messages/condition.ts';
 import { Replica } from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 const NOW_MS = 1_800_000_000_000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { programOf } from '../../../src/api/resources/runs.ts';
+import { programOf } from '../../../src/api/resources/views/runs.ts';
 
 it.each([
   ['psql -c "select 1"', 'psql'],

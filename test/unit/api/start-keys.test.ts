@@ -1,7 +1,7 @@
 /** The keys port, args, startTimeoutMs and scratchMiB take effect or are rejected by name. */
 import { expect, it } from 'vitest';
-import { documentFromWire, writtenToWire } from '../../../src/api/resources/document.ts';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { documentFromWire, writtenToWire } from '../../../src/api/resources/documents/document.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { fitRequestOf } from '../../../src/core/leader/nodes.ts';
 import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import { explainNoRoom, fits, type Candidate } from '../../../src/core/placement/filter.ts';

@@ -1,10 +1,10 @@
 /** The key `volumes`, its flag, and the volumes in the status. */
 import { expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
-import { volumeStatus } from '../../../src/api/resources/volumes.ts';
-import { canonicalDocument } from '../../../src/api/resources/written.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
+import { volumeStatus } from '../../../src/api/resources/function-keys/volumes.ts';
+import { canonicalDocument } from '../../../src/api/resources/documents/written.ts';
 import { changedSettings, changesOf } from '../../../src/cli/deploy/project/settings.ts';
-import { allows } from '../../../src/core/model/volume.ts';
+import { allows } from '../../../src/core/model/functions/volume.ts';
 
 const parse = (keys: object) =>
   parseFunctionDocument({ name: 'shop', artifact: 'a'.repeat(64), entry: 'a.mjs', ...keys });

@@ -1,8 +1,8 @@
 /** Function documents as people type them: units, quotes, short keys, the words of other platforms. */
 import { describe, expect, it } from 'vitest';
-import { writtenToWire } from '../../../src/api/resources/document.ts';
-import { functionDocumentSchema } from '../../../src/api/resources/spec.ts';
-import { canonicalDocument } from '../../../src/api/resources/written.ts';
+import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
+import { functionDocumentSchema } from '../../../src/api/resources/documents/spec.ts';
+import { canonicalDocument } from '../../../src/api/resources/documents/written.ts';
 import { mainRevision, type FunctionRecord } from '../../../src/core/model/function.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { startReplica } from './replica.ts';

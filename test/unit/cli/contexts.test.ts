@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { makeTopology, topologyDefaults, writeTopology } from '../../../src/hosting/local/topology.ts';
 import { ApiClient } from '../../../src/api/client/client.ts';
-import { hashOfSecret, newSecret } from '../../../src/api/resources/token-secret.ts';
+import { hashOfSecret, newSecret } from '../../../src/api/resources/credentials/token-secret.ts';
 import { run } from '../../../src/cli/program.ts';
 import { updated } from '../../../src/cli/connection/saved-context.ts';
 import { selectTarget, type TargetFlags } from '../../../src/cli/connection/target.ts';

@@ -5,7 +5,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import { Agent, buildConnector, request } from 'undici';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { defaultAuthorities } from '../../../src/cli/commands/invoke.ts';
+import { defaultAuthorities } from '../../../src/cli/commands/functions/invoke.ts';
 import {
   firstAnswer,
   listedUrls,

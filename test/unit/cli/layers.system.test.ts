@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { run } from '../../../src/cli/program.ts';
 import { mainRevision, type FunctionRecord } from '../../../src/core/model/function.ts';
-import { unmeasuredMiB } from '../../../src/core/model/memory.ts';
-import { isSet } from '../../../src/core/model/set-keys.ts';
+import { unmeasuredMiB } from '../../../src/core/model/functions/memory.ts';
+import { isSet } from '../../../src/core/model/functions/set-keys.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { startCompletingReplica, type TestReplica } from '../api/replica.ts';

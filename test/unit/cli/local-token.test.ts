@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { newSecret } from '../../../src/api/resources/token-secret.ts';
+import { newSecret } from '../../../src/api/resources/credentials/token-secret.ts';
 import { Context } from '../../../src/cli/context.ts';
 import { makeTopology, topologyDefaults, writeTopology } from '../../../src/hosting/local/topology.ts';
 

@@ -1,6 +1,6 @@
 /** `baton status` at a terminal: health first, then problems, then the parts of the cluster. */
 import { describe, expect, it } from 'vitest';
-import { problemsOf, type LocalProcesses } from '../../../src/api/resources/health.ts';
+import { problemsOf, type LocalProcesses } from '../../../src/api/resources/problems/health.ts';
 import {
   ClusterStatus,
   DataPlane,

@@ -1,6 +1,6 @@
 /** `baton trigger --from` reports what the leader did. */
 import { expect, it } from 'vitest';
-import { runTrigger } from '../../../src/cli/commands/trigger.ts';
+import { runTrigger } from '../../../src/cli/commands/functions/trigger.ts';
 import type { Context } from '../../../src/cli/context.ts';
 
 it.each([['continues the trigger', '', 'job: T continues from first']])(

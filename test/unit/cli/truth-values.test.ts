@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { flag } from '../../../src/api/resources/access-settings.ts';
+import { flag } from '../../../src/api/resources/function-keys/access-settings.ts';
 import { writtenBuildKeys } from '../../../src/cli/deploy/project/build-keys.ts';
 
 it('reads true and false in any case', () => {

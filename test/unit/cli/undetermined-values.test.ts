@@ -1,6 +1,6 @@
 /** A value that a Lambda project declares, but that baton cannot determine, keeps the one in force. */
 import { describe, expect, it } from 'vitest';
-import { parseFunctionDocument, toFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import type { Existing } from '../../../src/cli/deploy/lambda-project/existing.ts';
 import { importProject } from '../../../src/cli/deploy/lambda-project/import.ts';
 import { routeText } from '../../../src/cli/deploy/lambda-project/protection.ts';

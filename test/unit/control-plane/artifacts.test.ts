@@ -7,7 +7,7 @@ import { text as readText } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import type { ApiClient } from '../../../src/api/client/client.ts';
-import { artifactKeysOf } from '../../../src/api/resources/parts.ts';
+import { artifactKeysOf } from '../../../src/api/resources/documents/parts.ts';
 import { upload } from '../../../src/cli/deploy/upload.ts';
 import { Artifacts } from '../../../src/control-plane/artifacts/artifacts.ts';
 import { BatonError } from '../../../src/lib/errors.ts';

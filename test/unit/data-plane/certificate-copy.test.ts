@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
-import { CertificateIndex } from '../../../src/core/model/certificate-index.ts';
+import { CertificateIndex } from '../../../src/core/model/cluster/certificate-index.ts';
 import { CertificateCopy } from '../../../src/data-plane/https/certificate-copy.ts';
 import { LeaderLink } from '../../../src/data-plane/leader/leader-link.ts';
 import { clusterId, dataPlaneId } from '../../../src/lib/ids.ts';

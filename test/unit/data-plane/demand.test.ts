@@ -1,7 +1,7 @@
 /** A queue that has begun is told to whoever leads, until that leader has acknowledged it; and to the next one again. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
-import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
+import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
 import { DemandSender } from '../../../src/data-plane/leader/demand.ts';
 import { LeaderLink } from '../../../src/data-plane/leader/leader-link.ts';
 import { clusterId, dataPlaneId, revisionId, type RevisionId } from '../../../src/lib/ids.ts';

@@ -1,8 +1,8 @@
 /** In which order a new leader hears what a data plane holds, and how often. */
 import { describe, expect, it } from 'vitest';
 import { EndpointReplica } from '../../../src/core/endpoints/endpoint-replica.ts';
-import type { EndpointChange } from '../../../src/core/model/broadcast.ts';
-import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
+import type { EndpointChange } from '../../../src/core/model/messages/broadcast.ts';
+import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
 import type { Endpoint } from '../../../src/core/model/sandbox.ts';
 import { EndpointSyncer } from '../../../src/data-plane/leader/endpoint-sync.ts';
 import { revisionId, sandboxId, workerId } from '../../../src/lib/ids.ts';

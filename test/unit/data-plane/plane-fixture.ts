@@ -1,8 +1,8 @@
 /** A data plane on a memory bus, with a leader that the test speaks for, and sandboxes that do as they are told. */
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
-import type { EndpointChange } from '../../../src/core/model/broadcast.ts';
+import type { EndpointChange } from '../../../src/core/model/messages/broadcast.ts';
 import { OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
-import type { DataPlaneReport, LookupReply } from '../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport, LookupReply } from '../../../src/core/model/messages/data-plane-report.ts';
 import { NO_INCARNATION } from '../../../src/core/model/fence.ts';
 import { routingDigest, type RoutedFunction } from '../../../src/core/model/function.ts';
 import { DATA_PLANE_DEFAULTS } from '../../../src/data-plane/config.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { EndpointReplica } from '../../../src/core/endpoints/endpoint-replica.ts';
 import { controlPlaneDefaults } from '../../../src/control-plane/config.ts';
-import type { DataPlaneMessage } from '../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneMessage } from '../../../src/core/model/messages/data-plane-report.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import type { Endpoint } from '../../../src/core/model/sandbox.ts';
 import { DATA_PLANE_DEFAULTS, reportBounds } from '../../../src/data-plane/config.ts';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { AcknowledgedIndex } from '../../../src/core/dispatch/acknowledged-index.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
-import { SETTING_NAMES, SETTINGS } from '../../../src/core/model/settings.ts';
+import { SETTING_NAMES, SETTINGS } from '../../../src/core/model/functions/settings.ts';
 import { routed } from './fixtures.ts';
 
 /** The reported index after a change from index 1 to 2, before and after the write of the file. */

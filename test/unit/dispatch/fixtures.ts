@@ -23,7 +23,7 @@ import {
 } from '../../../src/lib/ids.ts';
 import { assert, unreachable } from '../../../src/lib/assert.ts';
 import { prng } from '../../../src/lib/prng.ts';
-import { routedFunction } from '../../../src/core/model/routed-function.ts';
+import { routedFunction } from '../../../src/core/model/functions/routed-function.ts';
 
 export const SELF: Self = {
   dataPlane: dataPlaneId('dp-1'),

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Routes } from '../../../src/core/dispatch/routes.ts';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
-import type { SpecSnapshot } from '../../../src/core/model/broadcast.ts';
+import type { SpecSnapshot } from '../../../src/core/model/messages/broadcast.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { functionUid, revisionId, sandboxId } from '../../../src/lib/ids.ts';
 import { prng, type Prng } from '../../../src/lib/prng.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Visitors, type Visitor } from '../../../src/core/dispatch/visitors.ts';
-import { revisionOf } from '../../../src/core/model/address.ts';
+import { revisionOf } from '../../../src/core/model/functions/address.ts';
 import type { RoutedFunction } from '../../../src/core/model/function.ts';
 import { revisionId } from '../../../src/lib/ids.ts';
 import { prng } from '../../../src/lib/prng.ts';

@@ -1,11 +1,11 @@
 /** The metrics that each kind of process exports, rendered by the production code from figures that give every series a sample. */
 import { systemClock } from '../../../src/os/clock.ts';
-import { clusterExpirySeries } from '../../../src/api/resources/certificate-views.ts';
+import { clusterExpirySeries } from '../../../src/api/resources/views/certificate-views.ts';
 import { backupSeries, problemSeries } from '../../../src/api/server/metrics.ts';
 import { faultSeries, functionSeries } from '../../../src/control-plane/monitoring/function-series.ts';
 import { replicaMetrics, type ReplicaFigures } from '../../../src/control-plane/monitoring/metrics.ts';
 import { RequestMeter } from '../../../src/core/metrics/request-meter.ts';
-import { expirySeries } from '../../../src/core/model/process-info.ts';
+import { expirySeries } from '../../../src/core/model/messages/process-info.ts';
 import { foundedBy } from '../../../src/core/raft/membership.ts';
 import { FunctionSeries } from '../../../src/data-plane/monitoring/function-series.ts';
 import { Counter, SecondsHistogram } from '../../../src/data-plane/monitoring/instruments.ts';
@@ -21,8 +21,8 @@ import { docCommentsOf, type DocComment } from './doc-comments.ts';
 const FILES = {
   'src/data-plane/monitoring/function-series.ts': '',
   'src/control-plane/monitoring/function-series.ts': '',
-  'src/core/model/process-info.ts': '',
-  'src/api/resources/certificate-views.ts': '',
+  'src/core/model/messages/process-info.ts': '',
+  'src/api/resources/views/certificate-views.ts': '',
   'src/control-plane/monitoring/metrics.ts': '',
   'src/api/server/metrics.ts': '',
   'src/lib/exposition.ts': '',

@@ -1,8 +1,8 @@
 /** Generates docs/reference/function-keys.md. The tables come from the keys' schemas, and this file has the text between them. */
 import { describe, expect, it } from 'vitest';
 import { KEYS_OF_PART } from '../../../src/api/resources/function-keys/document.ts';
-import { SHORT_KEYS } from '../../../src/api/resources/keys.ts';
-import { settingsWithEffect } from '../../../src/core/model/settings.ts';
+import { SHORT_KEYS } from '../../../src/api/resources/documents/keys.ts';
+import { settingsWithEffect } from '../../../src/core/model/functions/settings.ts';
 import { PLACEMENT } from '../../../src/core/placement/placement.ts';
 import { formatted, pagePath } from './generated.ts';
 import { functionKeyRows, keyTable, type KeyRow } from './key-rows.ts';

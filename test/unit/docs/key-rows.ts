@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { functionDocument } from '../../../src/api/resources/function-keys/document.ts';
 import { formatKeysSchema } from '../../../src/cli/deploy/project/format-keys.ts';
 import { FILE_KEYS } from '../../../src/cli/deploy/project/functions-file.ts';
-import { isSettingName, defaultOf } from '../../../src/core/model/settings.ts';
+import { isSettingName, defaultOf } from '../../../src/core/model/functions/settings.ts';
 import type { KeyText } from '../../../src/lib/key-text.ts';
 
 export interface KeyRow extends KeyText {

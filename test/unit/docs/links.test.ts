@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { manifestOf } from '../../../src/hosting/host/package-copy.ts';
+import { manifestOf } from '../../../src/hosting/host/releases/package-copy.ts';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
 import { tutorialSteps } from '../../e2e/tutorial-steps.ts';
 import * as manual from '../../setup/manual.ts';

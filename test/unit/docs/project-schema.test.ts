@@ -6,8 +6,8 @@ import { format } from 'prettier';
 import { expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
-import { canonicalDocument } from '../../../src/api/resources/written.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
+import { canonicalDocument } from '../../../src/api/resources/documents/written.ts';
 import { yamlDocuments } from '../../../src/cli/files/yaml.ts';
 import { projectSchema } from './project-schema.ts';
 

@@ -1,7 +1,7 @@
 /** The leader's side of the commands to one incarnation of one worker (R3). */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CommandSession } from '../../../src/core/fleet/command-session.ts';
-import type { WorkerCommand } from '../../../src/core/model/command.ts';
+import type { WorkerCommand } from '../../../src/core/model/messages/command.ts';
 import { sandboxId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { createSandbox } from '../../fixtures/functions.ts';

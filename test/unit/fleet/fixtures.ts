@@ -1,6 +1,6 @@
 /** Reports of one worker. */
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';
-import type { WorkerHeartbeat, WorkerInventory } from '../../../src/core/model/worker-report.ts';
+import type { WorkerHeartbeat, WorkerInventory } from '../../../src/core/model/messages/worker-report.ts';
 import { revisionId, sandboxId } from '../../../src/lib/ids.ts';
 
 export function status(

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { generateRenewal, generateSite } from '../../../src/hosting/deployment/generate.ts';
-import { demandListed } from '../../../src/hosting/host/adopt.ts';
-import { initHost } from '../../../src/hosting/host/init.ts';
+import { demandListed } from '../../../src/hosting/host/setup/adopt.ts';
+import { initHost } from '../../../src/hosting/host/setup/init.ts';
 import { leaveHost } from '../../../src/hosting/host/leave.ts';
 import { hostPaths } from '../../../src/hosting/host/paths.ts';
 import { recordFile } from '../../../src/hosting/host/record.ts';
@@ -15,7 +15,7 @@ import {
   readStaticSite,
   settingsOf,
   type StaticHost,
-} from '../../../src/hosting/host/static-files.ts';
+} from '../../../src/hosting/host/setup/static-files.ts';
 import { newHostSecret } from '../../../src/api/client/credentials.ts';
 import type { ClusterStatus } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { root, useRoot } from '../provision/machine.ts';

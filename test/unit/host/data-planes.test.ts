@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dataPlaneFiles } from '../../../src/hosting/host/data-plane-files.ts';
+import { dataPlaneFiles } from '../../../src/hosting/host/agent/data-plane-files.ts';
 import { defaultDataPlanes, demandRoomFor } from '../../../src/hosting/host/data-planes.ts';
 import { systemPaths } from '../../../src/hosting/host/paths.ts';
 import { family, mergedExposition } from '../../../src/lib/exposition.ts';

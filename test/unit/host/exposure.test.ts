@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { openPortsWarning, type Exposure } from '../../../src/hosting/host/exposure.ts';
+import { openPortsWarning, type Exposure } from '../../../src/hosting/host/setup/exposure.ts';
 import { portsForJails } from '../../../src/hosting/host/public-ports.ts';
 
 const PUBLIC = { name: 'eth0', address: '192.0.2.1' };

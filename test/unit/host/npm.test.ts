@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { bringInNpm } from '../../../src/hosting/host/npm.ts';
+import { bringInNpm } from '../../../src/hosting/host/releases/npm.ts';
 import { binary, root, useRoot } from '../provision/machine.ts';
 import { put, surroundings, type Fake } from './fixtures.ts';
 

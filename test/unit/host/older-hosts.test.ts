@@ -1,9 +1,9 @@
 /** The commands of a host refuse an installation that is older than the last release. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { demandRecentHost } from '../../../src/hosting/host/older-hosts.ts';
+import { demandRecentHost } from '../../../src/hosting/host/releases/older-hosts.ts';
 import { recordFile } from '../../../src/hosting/host/record.ts';
-import { previousLink } from '../../../src/hosting/host/release.ts';
+import { previousLink } from '../../../src/hosting/host/releases/release.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
 
 it.each([

@@ -10,8 +10,8 @@ import {
   resolver,
   type DependencyPlan,
   type Manifest,
-} from '../../../src/hosting/host/package-copy.ts';
-import { bringInBinaries } from '../../../src/hosting/host/stage.ts';
+} from '../../../src/hosting/host/releases/package-copy.ts';
+import { bringInBinaries } from '../../../src/hosting/host/releases/stage.ts';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
 import { root, useRoot } from '../provision/machine.ts';
 import { ok, put, surroundings } from './fixtures.ts';

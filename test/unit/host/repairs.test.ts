@@ -3,7 +3,7 @@ import { createPublicKey } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { expiryOf, validityProblem } from '../../../src/hosting/host/certificates.ts';
 import { demandBestSurvivor } from '../../../src/hosting/host/recover.ts';
-import { canRemoveServers, natsVersionWarning } from '../../../src/lib/nats-version.ts';
+import { canRemoveServers, natsVersionWarning } from '../../../src/lib/nats/nats-version.ts';
 import { newAuthority } from '../../../src/tls/authority.ts';
 import { certifyHost } from '../../../src/tls/host-certificates.ts';
 

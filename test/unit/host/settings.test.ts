@@ -8,7 +8,7 @@ import {
   type CheckedSettings,
 } from '../../../src/hosting/host/settings.ts';
 import { useRoot } from '../provision/machine.ts';
-import { documentsOf } from '../../../src/hosting/host/documents.ts';
+import { documentsOf } from '../../../src/hosting/host/agent/documents.ts';
 import type { HostConfig } from '../../../src/api/client/client.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
 

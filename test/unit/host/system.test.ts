@@ -2,15 +2,20 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { demandSystem, demandUnused } from '../../../src/hosting/host/checks.ts';
+import { demandSystem, demandUnused } from '../../../src/hosting/host/setup/checks.ts';
 import { erase } from '../../../src/hosting/host/erase.ts';
 import { ensureKeys } from '../../../src/hosting/host/keys.ts';
 import { configFile, hostPaths, settingsFile } from '../../../src/hosting/host/paths.ts';
 import { recordFile } from '../../../src/hosting/host/record.ts';
-import { bringInNats, linkCommands, natsServerIn, releasesOf } from '../../../src/hosting/host/release.ts';
+import {
+  bringInNats,
+  linkCommands,
+  natsServerIn,
+  releasesOf,
+} from '../../../src/hosting/host/releases/release.ts';
 import { tools } from '../../../src/hosting/provision/tools.ts';
-import { demandJails, ensureAccount } from '../../../src/hosting/host/system-packages.ts';
-import { Systemd } from '../../../src/hosting/host/systemd.ts';
+import { demandJails, ensureAccount } from '../../../src/hosting/host/setup/system-packages.ts';
+import { Systemd } from '../../../src/hosting/host/services/systemd.ts';
 import { thisMachine } from '../../../src/hosting/provision/host.ts';
 import { binary, root, useRoot, type Run } from '../provision/machine.ts';
 import { failed, ok, put, RECORD, surroundings, type Fake } from './fixtures.ts';

@@ -12,7 +12,7 @@ import {
 import { decideRemoval } from '../../../src/core/hosts/steps.ts';
 import { HostTable } from '../../../src/core/metadata/host-table.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { JoinToken } from '../../../src/core/model/host.ts';
+import type { JoinToken } from '../../../src/core/model/cluster/host.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import {
   decodeMetadataCommand,

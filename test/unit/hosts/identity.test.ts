@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hostAddress, hostKeys } from '../../../src/api/resources/host-identity.ts';
-import { newJoinToken, parseJoinToken } from '../../../src/api/resources/join-token.ts';
+import { newJoinToken, parseJoinToken } from '../../../src/api/resources/credentials/join-token.ts';
 import type { HostIssuer } from '../../../src/ports/host-crypto.ts';
 import { newAuthority, successorOf } from '../../../src/tls/authority.ts';
 import { endsSoon } from '../../../src/tls/certificate.ts';

@@ -11,7 +11,7 @@ import {
   type Host,
   type HostKeys,
   type HostsCluster,
-} from '../../../src/core/model/host.ts';
+} from '../../../src/core/model/cluster/host.ts';
 import { isBatonError, type BatonError } from '../../../src/lib/errors.ts';
 
 export const NOW: number = Date.UTC(2031, 4, 17);

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** They run inside sandboxes, without the system clock. */
-const EXEMPT = /^src\/(runtime\/|sandbox\/jail\/network-trial\.ts)/;
+const EXEMPT = /^src\/(runtime\/|sandbox\/jail\/network\/trial\.ts)/;
 
 const SLEEPS = [
   /import (\{[^}]*\b(setTimeout|scheduler)\b[^}]*\}|[^{;]*) from '(node:)?timers\/promises'/,

@@ -3,7 +3,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:cry
 import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { enableRequestOf, hsts } from '../../../src/api/resources/https-settings.ts';
-import { withChainWarnings } from '../../../src/api/resources/https-views.ts';
+import { withChainWarnings } from '../../../src/api/resources/views/https-views.ts';
 import { HttpsTable } from '../../../src/core/metadata/https-table.ts';
 import { certify, issue, newAuthority } from '../../../src/tls/authority.ts';
 import { readBundle } from '../../../src/tls/bundle.ts';

@@ -1,5 +1,5 @@
 import { hashLane } from '../../../src/lib/lanes.ts';
-import type { AcmeAccount, Certificate } from '../../../src/core/model/https.ts';
+import type { AcmeAccount, Certificate } from '../../../src/core/model/cluster/https.ts';
 
 export const DAY_MS = 86_400_000;
 export const START_MS: number = Date.UTC(2030, 0, 1);

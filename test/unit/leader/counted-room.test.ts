@@ -1,6 +1,6 @@
 /** A new leader hears of a full worker long before it hears what fills it. */
 import { expect, it } from 'vitest';
-import type { WorkerReport } from '../../../src/core/model/worker-report.ts';
+import type { WorkerReport } from '../../../src/core/model/messages/worker-report.ts';
 import { workerId } from '../../../src/lib/ids.ts';
 import { Stage } from './stage.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Leader } from '../../../src/core/leader/leader.ts';
 import type { LeaderEffect } from '../../../src/core/leader/types.ts';
-import type { WorkerReport } from '../../../src/core/model/worker-report.ts';
+import type { WorkerReport } from '../../../src/core/model/messages/worker-report.ts';
 import { dataPlaneId, revisionId, sandboxId, workerId, type WorkerId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { leaderOptions } from './options.ts';

@@ -1,6 +1,6 @@
 /** Who owns a revision with a concurrency limit is known together with where to reach it. */
 import { describe, expect, it } from 'vitest';
-import type { DataPlaneReport } from '../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport } from '../../../src/core/model/messages/data-plane-report.ts';
 import type { Incarnation } from '../../../src/core/model/fence.ts';
 import { dataPlaneId, type RevisionId } from '../../../src/lib/ids.ts';
 import { Stage } from './stage.ts';

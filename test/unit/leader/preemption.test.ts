@@ -1,6 +1,6 @@
 /** On full workers, busy sandboxes make room for a request that waits. */
 import { expect, it } from 'vitest';
-import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
+import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
 import type { SpecParts } from '../../fixtures/functions.ts';
 import { Stage, type Deployed } from './stage.ts';
 

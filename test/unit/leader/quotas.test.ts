@@ -1,7 +1,7 @@
 /** The sandboxes of a prefix stay within its quota, and its functions share it. */
 import { expect, it } from 'vitest';
-import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
-import type { QuotaLimits } from '../../../src/core/model/quota.ts';
+import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
+import type { QuotaLimits } from '../../../src/core/model/cluster/quota.ts';
 import type { SpecParts } from '../../fixtures/functions.ts';
 import { NEXT, ROOMY, scales } from './serving.ts';
 import { Stage, SUSPICION_MS, type Deployed } from './stage.ts';

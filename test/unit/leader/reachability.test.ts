@@ -2,7 +2,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { DataPlaneNode } from '../../../src/core/leader/cluster/data-plane-node.ts';
 import { areHalf } from '../../../src/core/leader/cluster/suspicions.ts';
-import type { Condition, Fault } from '../../../src/core/model/condition.ts';
+import type { Condition, Fault } from '../../../src/core/model/messages/condition.ts';
 import { dataPlaneId } from '../../../src/lib/ids.ts';
 import { Stage } from './stage.ts';
 

@@ -1,7 +1,7 @@
 /** New routes of a function: what they mean for the revision that gets its traffic (RO1 to RO4). */
 import { describe, expect, it } from 'vitest';
 import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
-import type { DataPlaneReport } from '../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport } from '../../../src/core/model/messages/data-plane-report.ts';
 import { dataPlaneId } from '../../../src/lib/ids.ts';
 import type { RevisionId } from '../../../src/lib/ids.ts';
 import { NEXT, ROOMY, scales, serving } from './serving.ts';

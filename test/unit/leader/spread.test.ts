@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { spreadProblem } from '../../../src/api/resources/spread-problems.ts';
+import { spreadProblem } from '../../../src/api/resources/problems/spread-problems.ts';
 import { workerId } from '../../../src/lib/ids.ts';
 import { functionSpec, type SpecParts } from '../../fixtures/functions.ts';
 import { Stage } from './stage.ts';

@@ -1,20 +1,20 @@
 /** A leader with workers that carry its commands out, and one data plane that acknowledges: everything arrives at once. */
 import { Leader } from '../../../src/core/leader/leader.ts';
-import type { CreateSandbox } from '../../../src/core/model/command.ts';
+import type { CreateSandbox } from '../../../src/core/model/messages/command.ts';
 import type { LeaderEffect, LeaderOptions, SandboxRow, TrialResult } from '../../../src/core/leader/types.ts';
 import { nextNumber } from '../../../src/core/metadata/changes.ts';
 import { MetadataState, type MetadataSnapshot } from '../../../src/core/metadata/metadata-state.ts';
-import type { Condition } from '../../../src/core/model/condition.ts';
-import type { RevisionLoad } from '../../../src/core/model/data-plane-report.ts';
+import type { Condition } from '../../../src/core/model/messages/condition.ts';
+import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
 import type { FunctionRecord, FunctionSpec } from '../../../src/core/model/function.ts';
-import type { ProcessInfo } from '../../../src/core/model/process-info.ts';
-import type { QuotaLimits } from '../../../src/core/model/quota.ts';
-import type { Label } from '../../../src/core/model/resources.ts';
+import type { ProcessInfo } from '../../../src/core/model/messages/process-info.ts';
+import type { QuotaLimits } from '../../../src/core/model/cluster/quota.ts';
+import type { Label } from '../../../src/core/model/functions/resources.ts';
 import type { FunctionCommand, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import type { Endpoint } from '../../../src/core/model/sandbox.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
-import type { RevisionTimes } from '../../../src/core/model/timing.ts';
-import type { WorkerCapacity } from '../../../src/core/model/worker-report.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
+import type { RevisionTimes } from '../../../src/core/model/messages/timing.ts';
+import type { WorkerCapacity } from '../../../src/core/model/messages/worker-report.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import type { WorkerEffect } from '../../../src/core/worker/types.ts';
 import {

@@ -1,6 +1,6 @@
 /** Starts on a worker that reports a hung disk only after it has received them. */
 import { beforeEach, expect, it } from 'vitest';
-import type { Fault } from '../../../src/core/model/condition.ts';
+import type { Fault } from '../../../src/core/model/messages/condition.ts';
 import { Stage } from './stage.ts';
 
 const SLOW: Fault = { kind: 'slow-disk', subject: '', place: '/state', detail: '' };

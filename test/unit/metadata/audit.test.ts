@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { AuditRecord } from '../../../src/core/model/audit.ts';
+import type { AuditRecord } from '../../../src/core/model/cluster/audit.ts';
 import type { AddAudit, Audited, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import { functionName, replicaId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';

@@ -3,8 +3,8 @@
  * changes meanwhile, affect the traffic and the canary's state.
  */
 import { beforeEach, expect, it } from 'vitest';
-import { trafficOf } from '../../../src/api/resources/function-views.ts';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { trafficOf } from '../../../src/api/resources/views/function-views.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { FunctionRecord } from '../../../src/core/model/function.ts';
 import type { ProposedCommand, PutFunction, RouteFunction } from '../../../src/core/model/metadata.ts';

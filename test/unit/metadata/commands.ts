@@ -1,5 +1,5 @@
 /** Builds metadata commands for tests. Each gets a new request id, unless the test passes one. */
-import type { FunctionSpecOfFormat1 } from '../../../src/core/model/format-1.ts';
+import type { FunctionSpecOfFormat1 } from '../../../src/core/model/functions/format-1.ts';
 import type {
   DeleteFunction,
   Deployment,

@@ -7,8 +7,12 @@ import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import type { Ordered, VersionRecord, ProposedCommand } from '../../../src/core/model/metadata.ts';
-import type { LatestChoice, Order, ValueName } from '../../../src/core/model/order.ts';
-import { describedSettings, SETTINGS, type FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { LatestChoice, Order, ValueName } from '../../../src/core/model/cluster/order.ts';
+import {
+  describedSettings,
+  SETTINGS,
+  type FunctionSettings,
+} from '../../../src/core/model/functions/settings.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import {

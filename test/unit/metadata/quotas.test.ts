@@ -4,7 +4,7 @@ import { refusal } from '../../../src/control-plane/raft/refusals.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
 import type { MetadataCommand, PutFunction } from '../../../src/core/model/metadata.ts';
-import type { QuotaLimits, QuotaResource } from '../../../src/core/model/quota.ts';
+import type { QuotaLimits, QuotaResource } from '../../../src/core/model/cluster/quota.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
 import { functionSpec } from '../../fixtures/functions.ts';
 import { artifactOf, put, remove, route, type PutOptions } from './commands.ts';

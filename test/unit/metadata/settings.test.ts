@@ -7,7 +7,7 @@ import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import type { ProposedCommand, PutFunction } from '../../../src/core/model/metadata.ts';
 import { CAPABILITIES } from '../../../src/core/model/capabilities.ts';
-import { keptSettings, type FunctionSettings } from '../../../src/core/model/settings.ts';
+import { keptSettings, type FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import {
   decodeSpecBatch,

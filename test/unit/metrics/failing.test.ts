@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isFailing } from '../../../src/core/model/request-counts.ts';
+import { isFailing } from '../../../src/core/model/messages/request-counts.ts';
 
 it.each([
   [250, 1, 0, false],

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { judge, type Side } from '../../../src/core/metrics/judgement.ts';
 import { VisitorTally } from '../../../src/core/metrics/visitor-tally.ts';
-import { plus, type Responses } from '../../../src/core/model/request-counts.ts';
+import { plus, type Responses } from '../../../src/core/model/messages/request-counts.ts';
 import { limits } from '../../../src/lib/limits.ts';
 
 const got = (ok: number, declined = 0, errors = 0): Responses => ({

@@ -1,7 +1,7 @@
 /** The names that belong to a prefix. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { reaches } from '../../../src/core/model/token.ts';
+import { reaches } from '../../../src/core/model/cluster/token.ts';
 
 it.each([
   ['shop-', 'shop-api', true],
@@ -25,5 +25,5 @@ it('is decided in one file', () => {
     (name) => `src/${name}`,
   );
   const files = execFileSync('grep', ['-rlE', pattern, ...folders], { encoding: 'utf8' });
-  expect(files.trim().split('\n')).toEqual(['src/core/model/token.ts']);
+  expect(files.trim().split('\n')).toEqual(['src/core/model/cluster/token.ts']);
 });

@@ -1,8 +1,8 @@
 /** The headers by which the adapter of a Lambda project admits a function, for each release's adapter and each access. */
 import { describe, expect, it } from 'vitest';
-import { routeProtectionOf } from '../../../src/core/model/protected-routes.ts';
+import { routeProtectionOf } from '../../../src/core/model/functions/protected-routes.ts';
 import type { RoutedRevision } from '../../../src/core/model/function.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import { applyPresentAccess } from '../../../src/data-plane/access/protected-routes.ts';
 import { PROJECT_VARIABLE } from '../../../src/lib/formats.ts';
 

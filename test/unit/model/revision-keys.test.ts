@@ -1,12 +1,12 @@
 /** The promises of the table of revision keys, checked for every optional key. A new key needs no line here. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { documentFromWire, documentToWire } from '../../../src/api/resources/document.ts';
-import { toFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { documentFromWire, documentToWire } from '../../../src/api/resources/documents/document.ts';
+import { toFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { commandVersionOf } from '../../../src/core/metadata/command-version.ts';
 import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import type { FunctionSpec } from '../../../src/core/model/function.ts';
-import { OPTIONAL_KEYS, type RevisionKey } from '../../../src/core/model/revision-keys.ts';
+import { OPTIONAL_KEYS, type RevisionKey } from '../../../src/core/model/functions/revision-keys.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { FunctionDocument } from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';

@@ -13,7 +13,12 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { OutputFiles } from '../../../src/adapters/output-file/output-file.ts';
-import { NO_FILTER, type LogQuery, type LogRecord, type LogReply } from '../../../src/core/model/query.ts';
+import {
+  NO_FILTER,
+  type LogQuery,
+  type LogRecord,
+  type LogReply,
+} from '../../../src/core/model/messages/query.ts';
 import { matchesFilter } from '../../../src/core/requests/call-logs.ts';
 import { LogSearch } from '../../../src/core/worker/log-search.ts';
 import { functionUid, sandboxId } from '../../../src/lib/ids.ts';

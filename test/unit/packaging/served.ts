@@ -10,7 +10,7 @@ import type { PackagedFunction } from '../../../src/packaging/package-function.t
 import { contextFactory } from '../../../src/runtime/context.ts';
 import { findApplication } from '../../../src/runtime/node-application.ts';
 import type { StartModule } from '../../../src/runtime/protocol.ts';
-import { toRequest } from '../../../src/runtime/to-request.ts';
+import { toRequest } from '../../../src/runtime/server/to-request.ts';
 import { findHandler, sendFailure, sendResponse } from '../../../src/runtime/web-handler.ts';
 import { unpack } from './unpack.ts';
 

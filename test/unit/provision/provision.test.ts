@@ -8,7 +8,7 @@ import type { Host } from '../../../src/hosting/provision/host.ts';
 import { provision } from '../../../src/hosting/provision/provision.ts';
 import { tools, type Tool } from '../../../src/hosting/provision/tools.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
-import { localNatsWarnings } from '../../../src/lib/nats-version.ts';
+import { localNatsWarnings } from '../../../src/lib/nats/nats-version.ts';
 import { binary, machine, root, useRoot, type Machine, type Run } from './machine.ts';
 
 useRoot();

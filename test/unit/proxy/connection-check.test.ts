@@ -1,6 +1,6 @@
 /** A data plane's test of its connections, against real listeners. */
 import { expect, it, onTestFinished } from 'vitest';
-import type { ConnectionCheck } from '../../../src/core/model/condition.ts';
+import type { ConnectionCheck } from '../../../src/core/model/messages/condition.ts';
 import { SocketUpstream, type UpstreamOptions } from '../../../src/proxy/client/upstream.ts';
 import { liveEntry } from './live-entry.ts';
 

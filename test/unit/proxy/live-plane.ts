@@ -6,7 +6,7 @@ import { systemClock } from '../../../src/os/clock.ts';
 import { ZlibDeflater } from '../../../src/adapters/system/deflater.ts';
 import { systemRandom } from '../../../src/adapters/system/random.ts';
 import type { SandboxAddress } from '../../../src/core/model/sandbox.ts';
-import type { FunctionSettings } from '../../../src/core/model/settings.ts';
+import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
 import { DATA_PLANE_DEFAULTS } from '../../../src/data-plane/config.ts';
 import { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { clusterId, dataPlaneId, replicaId, revisionId } from '../../../src/lib/ids.ts';

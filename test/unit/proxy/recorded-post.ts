@@ -1,6 +1,6 @@
 /** An attempt without a dispatcher, which records its events. */
 import type { Ticket } from '../../../src/core/dispatch/ticket.ts';
-import type { ConnectionCheck } from '../../../src/core/model/condition.ts';
+import type { ConnectionCheck } from '../../../src/core/model/messages/condition.ts';
 import type { Send } from '../../../src/core/requests/ended-request.ts';
 import { Attempt } from '../../../src/data-plane/invocation/attempt.ts';
 import type { InvocationContext, OpenRequest } from '../../../src/data-plane/invocation/context.ts';

@@ -7,7 +7,7 @@ import { TLSSocket } from 'node:tls';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { PEER_TICK_MS } from '../../../src/core/dispatch/peer.ts';
 import { Peers } from '../../../src/core/dispatch/peers.ts';
-import type { ConnectionCheck } from '../../../src/core/model/condition.ts';
+import type { ConnectionCheck } from '../../../src/core/model/messages/condition.ts';
 import { PeerWatch } from '../../../src/data-plane/peers/peer-watch.ts';
 import { UPTIME_HEADER, writeUptime } from '../../../src/lib/uptime.ts';
 import { HostNames } from '../../../src/os/host-names.ts';

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { FileLogStore } from '../../../src/adapters/log-file/log-file.ts';
 import { logDirectory } from '../../../src/bin/processes/data-directory.ts';
 import { bootstrap, recover } from '../../../src/bin/processes/offline.ts';
-import { ROOT } from '../../../src/core/model/token.ts';
+import { ROOT } from '../../../src/core/model/cluster/token.ts';
 import { clusterId, digest, replicaId } from '../../../src/lib/ids.ts';
 import type { StoreIdentity } from '../../../src/ports/log-store.ts';
 import { encodeMetadataCommand } from '../../../src/wire/metadata-codec.ts';

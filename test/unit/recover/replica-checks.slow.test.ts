@@ -11,7 +11,7 @@ import { addKey, readKeyFile } from '../../../src/config/key-file.ts';
 import { Vault, type StoredCredentials } from '../../../src/control-plane/hosts/vault.ts';
 import { checkReplica } from '../../../src/control-plane/replica-checks.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import type { HostsCluster } from '../../../src/core/model/host.ts';
+import type { HostsCluster } from '../../../src/core/model/cluster/host.ts';
 import type { RaftRole } from '../../../src/core/raft/types.ts';
 import { newAuthority } from '../../../src/tls/authority.ts';
 import type { Problem } from '../../../src/wire/gen/baton/api/v1/api.ts';

@@ -1,6 +1,9 @@
 /** The status names the replica that needs a repair, and no other. */
 import { expect, it } from 'vitest';
-import { divergenceProblems, leaderFileProblems } from '../../../src/api/resources/replica-problems.ts';
+import {
+  divergenceProblems,
+  leaderFileProblems,
+} from '../../../src/api/resources/problems/replica-problems.ts';
 import { Replica, ReplicaChecks } from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 type Row = Partial<Replica & ReplicaChecks>;

@@ -10,7 +10,7 @@ import { afterAll, expect, test } from 'vitest';
 import { keep } from '../../../src/runtime/caller-signal.ts';
 import { DEFERRED, installClasses } from '../../../src/runtime/deferred/globals.ts';
 import { nodeClasses } from '../../../src/runtime/node-classes.ts';
-import { toRequest } from '../../../src/runtime/to-request.ts';
+import { toRequest } from '../../../src/runtime/server/to-request.ts';
 import { useClasses, type WebClasses } from '../../../src/runtime/web-classes.ts';
 import { sendFailure, sendResponse } from '../../../src/runtime/web-handler.ts';
 import { NAMES, program, returned, TEXTS, traceOf, VALUES, type Step, type World } from './web-operations.ts';

@@ -2,8 +2,8 @@ import { Agent, request, type IncomingMessage, type RequestListener } from 'node
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { DrainingServer } from '../../../src/runtime/draining-server.ts';
-import { toRequest } from '../../../src/runtime/to-request.ts';
+import { DrainingServer } from '../../../src/runtime/server/draining-server.ts';
+import { toRequest } from '../../../src/runtime/server/to-request.ts';
 import { sendResponse } from '../../../src/runtime/web-handler.ts';
 import { temporaryDirectory } from '../sandbox/fixtures.ts';
 

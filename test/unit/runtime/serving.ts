@@ -3,7 +3,7 @@ import { createServer, request, type IncomingMessage, type RequestOptions } from
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { installClasses } from '../../../src/runtime/deferred/globals.ts';
-import { toRequest } from '../../../src/runtime/to-request.ts';
+import { toRequest } from '../../../src/runtime/server/to-request.ts';
 import { sendFailure, sendResponse } from '../../../src/runtime/web-handler.ts';
 
 installClasses(process.env);

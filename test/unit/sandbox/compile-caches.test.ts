@@ -16,7 +16,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { functionName, functionUid, revisionId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import type { StartRequest } from '../../../src/ports/sandbox-driver.ts';
-import { CompileCaches } from '../../../src/sandbox/process/compile-caches.ts';
+import { CompileCaches } from '../../../src/sandbox/process/javascript/compile-caches.ts';
 import { startRequest } from './fixtures.ts';
 
 let caches: CompileCaches;

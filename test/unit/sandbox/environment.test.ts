@@ -1,7 +1,7 @@
 /** The variables of a sandbox, and a program's command with the address that it is to listen on. */
 import { expect, test } from 'vitest';
-import { variableWarnings } from '../../../src/api/resources/spec-warnings.ts';
-import { ownEnvironment, withAddress } from '../../../src/sandbox/process/environment.ts';
+import { variableWarnings } from '../../../src/api/resources/documents/spec-warnings.ts';
+import { ownEnvironment, withAddress } from '../../../src/sandbox/process/commands/environment.ts';
 import { startRequest } from './fixtures.ts';
 
 const words = (command: string): string =>

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/os/clock.ts';
-import { watchGrowth } from '../../../src/sandbox/process/growing-start.ts';
+import { watchGrowth } from '../../../src/sandbox/process/start/growing-start.ts';
 
 function watched(usedMiB: number, canFreeze = true) {
   vi.useFakeTimers();

@@ -1,7 +1,7 @@
 /** The choice of the jails' addresses, and the fix that `baton doctor` names for a failed trial. */
 import { expect, it } from 'vitest';
-import { chooseAddresses } from '../../../src/sandbox/jail/network-addresses.ts';
-import { remedyFor } from '../../../src/sandbox/jail/remedies.ts';
+import { chooseAddresses } from '../../../src/sandbox/jail/network/addresses.ts';
+import { remedyFor } from '../../../src/sandbox/jail/checks/remedies.ts';
 
 it.each([
   ['default via 10.0.0.1 dev eth0\n128.0.0.0/1 dev tun0', '198.18.0.0/16'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { commandsFor } from '../../../src/sandbox/jail/host-firewalls.ts';
-import { JailAddresses } from '../../../src/sandbox/jail/jail-addresses.ts';
+import { commandsFor } from '../../../src/sandbox/jail/network/host-firewalls.ts';
+import { JailAddresses } from '../../../src/sandbox/jail/network/jail-addresses.ts';
 
 const RANGE = '198.18.0.0/16';
 const base = (hook: string, policy = 'accept'): string =>

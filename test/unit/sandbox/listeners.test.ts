@@ -5,7 +5,7 @@ import {
   isLoopback,
   listensOnLoopbackAlone,
   parseListeners,
-} from '../../../src/sandbox/process/listeners.ts';
+} from '../../../src/sandbox/process/inspection/listeners.ts';
 
 test('those that listen, with their addresses as people write them', () => {
   const rest = '00000000:00000000 00:00000000 00000000  1000        0';

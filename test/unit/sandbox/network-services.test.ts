@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { callerOf, nameServersOf } from '../../../src/sandbox/jail/network-services.ts';
+import { callerOf, nameServersOf } from '../../../src/sandbox/jail/network/services.ts';
 
 const GATEWAY = '198.18.0.1';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { portElements } from '../../../src/sandbox/jail/port-ranges.ts';
+import { portElements } from '../../../src/sandbox/jail/network/port-ranges.ts';
 
 it.each([
   [{ only: [] }, []],

@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { foreignBuild, obstacleTo } from '../../../src/sandbox/process/program-file.ts';
+import { foreignBuild, obstacleTo } from '../../../src/sandbox/process/commands/program-file.ts';
 import { temporaryDirectory } from './fixtures.ts';
 
 function file(name: string, content: string | Buffer, mode = 0o755): string {

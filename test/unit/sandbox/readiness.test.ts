@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { statusAt } from '../../../src/sandbox/process/readiness.ts';
+import { statusAt } from '../../../src/sandbox/process/start/readiness.ts';
 
 test.each([
   ['localhost', 200],

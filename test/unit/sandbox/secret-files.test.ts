@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { writeSecretFiles } from '../../../src/sandbox/process/secrets.ts';
+import { writeSecretFiles } from '../../../src/sandbox/process/commands/secrets.ts';
 import { startRequest, temporaryDirectory } from './fixtures.ts';
 
 // A container's user may be missing from /etc/passwd, where `userInfo()` throws.

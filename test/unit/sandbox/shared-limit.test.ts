@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import { nextCheckMs, sandboxToKill } from '../../../src/core/worker/shared-limit.ts';
-import { SharedLimitWatch } from '../../../src/sandbox/process/shared-limit-watch.ts';
+import { SharedLimitWatch } from '../../../src/sandbox/process/memory/shared-limit-watch.ts';
 
 it.each([
   ['none while there is room', 3_700, { a: 1_700, b: 1_800 }, undefined],

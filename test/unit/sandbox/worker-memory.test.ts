@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { memoryEnvironment } from '../../../src/hosting/host/memory.ts';
 import type { MemoryLimit } from '../../../src/os/memory-limits.ts';
-import { workerMemory } from '../../../src/sandbox/process/worker-memory.ts';
+import { workerMemory } from '../../../src/sandbox/process/memory/worker-memory.ts';
 
 const REPLICA_HOST = memoryEnvironment('worker', true);
 const WORKER_HOST = memoryEnvironment('worker', false);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { WrittenFiles } from '../../../src/sandbox/process/written-files.ts';
+import { WrittenFiles } from '../../../src/sandbox/process/inspection/written-files.ts';
 import { Folder } from '../cli/folder.ts';
 
 it.runIf(process.platform === 'linux')(

@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../src/api/client/client.ts';
 import { secretWarnings } from '../../../src/api/resources/secret-warnings.ts';
 import { laterSecretWarnings } from '../../../src/cli/warnings/later-secrets.ts';
 import { readSecrets } from '../../../src/cli/arguments/secret-input.ts';
-import { variableWarnings } from '../../../src/api/resources/spec-warnings.ts';
+import { variableWarnings } from '../../../src/api/resources/documents/spec-warnings.ts';
 import { functionRecord } from '../../fixtures/functions.ts';
 import { temporaryDirectory } from '../sandbox/fixtures.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { maskOf } from '../../../src/sandbox/process/masking.ts';
+import { maskOf } from '../../../src/sandbox/process/commands/masking.ts';
 
 const masked = (text: string, ...values: string[]): string =>
   maskOf(values.map((value) => ({ key: 'A', asFile: false, value: Buffer.from(value) })))(text);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { TimedDiskProbe } from '../../../src/adapters/system/disk-probe.ts';
-import { InfoSchedule, type ProcessInfo } from '../../../src/core/model/process-info.ts';
+import { InfoSchedule, type ProcessInfo } from '../../../src/core/model/messages/process-info.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { DiskTester, type DiskState } from '../../../src/os/disk.ts';
 import { SimProcess } from '../../sim/process.ts';

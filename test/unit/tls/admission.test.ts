@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchAuthority } from '../../../src/api/client/authority.ts';
 import { ApiClient } from '../../../src/api/client/client.ts';
-import { hashOfSecret, newSecret } from '../../../src/api/resources/token-secret.ts';
+import { hashOfSecret, newSecret } from '../../../src/api/resources/credentials/token-secret.ts';
 import { NO_REQUEST } from '../../../src/core/metadata/table.ts';
 import { hostAndPort } from '../../../src/lib/host-port.ts';
 import { fingerprintOf, keyHashOf } from '../../../src/tls/certificate.ts';

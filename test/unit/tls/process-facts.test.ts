@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { processFacts } from '../../../src/bin/processes/facts.ts';
-import { InfoSchedule, type ProcessInfo } from '../../../src/core/model/process-info.ts';
+import { InfoSchedule, type ProcessInfo } from '../../../src/core/model/messages/process-info.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { infoFrom } from '../../../src/wire/process-info-codec.ts';
 

@@ -1,7 +1,7 @@
 /** Schedules and time zones from other schedulers are read as meant, refused, or warned about. */
 import { expect, it } from 'vitest';
-import { doubtsAbout } from '../../../src/api/resources/schedule-dialects.ts';
-import { triggers } from '../../../src/api/resources/triggers.ts';
+import { doubtsAbout } from '../../../src/api/resources/function-keys/schedule-dialects.ts';
+import { triggers } from '../../../src/api/resources/function-keys/triggers.ts';
 import { demandUnambiguous } from '../../../src/control-plane/functions/setting-checks.ts';
 
 it.each([

@@ -1,6 +1,6 @@
 /** The function key `triggers`, as users write it. */
 import { expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { messageRequest } from '../../../src/control-plane/triggers/requests.ts';
 
 const parsed = (triggers: unknown): unknown =>

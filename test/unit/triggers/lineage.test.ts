@@ -1,10 +1,10 @@
 /** The revision and the position that a deployment gives its triggers. */
 import { beforeEach, expect, it } from 'vitest';
-import { parseFunctionDocument } from '../../../src/api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { backupEntries } from '../../../src/core/metadata/restore.ts';
 import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
-import { positionOf, type Trigger } from '../../../src/core/model/trigger.ts';
+import { positionOf, type Trigger } from '../../../src/core/model/functions/trigger.ts';
 import { streamWarnings } from '../../../src/core/triggers/changes.ts';
 
 const NIGHTLY = { cron: '0 3 * * *', path: '/nightly' };

@@ -1,8 +1,8 @@
 /** The ticks of a schedule: its timetable, and the decisions over outages, overlaps and changes of the clock. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { tickText, timetableOf } from '../../../src/api/resources/timetable.ts';
-import type { Schedule } from '../../../src/core/model/trigger.ts';
+import { tickText, timetableOf } from '../../../src/api/resources/function-keys/timetable.ts';
+import type { Schedule } from '../../../src/core/model/functions/trigger.ts';
 import { decidedUntil, isInterval, nextStep, type Cursor } from '../../../src/core/triggers/ticks.ts';
 
 const SECOND = 1_000;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { demandDiskRoom } from '../../../src/api/client/restore-check.ts';
-import { parseSchedule, withStored } from '../../../src/api/resources/backup-schedule.ts';
-import { timetableOf } from '../../../src/api/resources/timetable.ts';
+import { parseSchedule, withStored } from '../../../src/api/resources/backups/backup-schedule.ts';
+import { timetableOf } from '../../../src/api/resources/function-keys/timetable.ts';
 import {
   backupsAmong,
   chooseBackup,
@@ -10,7 +10,7 @@ import {
   type BackupObject,
 } from '../../../src/core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../../src/core/backups/timing.ts';
-import { NO_PROGRESS } from '../../../src/core/model/upkeep.ts';
+import { NO_PROGRESS } from '../../../src/core/model/cluster/upkeep.ts';
 import type { Replica } from '../../../src/wire/gen/baton/api/v1/api.ts';
 
 const HOUR = 3_600_000;

@@ -7,7 +7,7 @@ import {
 import { crashesFinding, lastCrashes } from '../../../src/control-plane/upkeep/function-findings.ts';
 import { keyOf } from '../../../src/core/alerts/admission.ts';
 import type { Observation } from '../../../src/core/alerts/tracker.ts';
-import { exitOf, withBackoff, type HandledExit } from '../../../src/core/model/exit.ts';
+import { exitOf, withBackoff, type HandledExit } from '../../../src/core/model/messages/exit.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { problem } from '../../property/alerts/timeline.ts';
 

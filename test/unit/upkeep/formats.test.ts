@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { callWebhook } from '../../../src/adapters/webhooks/webhooks.ts';
 import { parseReceiver } from '../../../src/api/resources/receiver.ts';
 import { payloadOf } from '../../../src/core/alerts/formats.ts';
-import type { Alert, AlertFormat } from '../../../src/core/model/upkeep.ts';
+import type { Alert, AlertFormat } from '../../../src/core/model/cluster/upkeep.ts';
 import { problem } from '../../property/alerts/timeline.ts';
 import { Webhook } from '../../upkeep/webhook.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { AlertTracker, type Message } from '../../../src/core/alerts/tracker.ts';
-import { EMPTY_LEDGER } from '../../../src/core/model/upkeep.ts';
+import { EMPTY_LEDGER } from '../../../src/core/model/cluster/upkeep.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { problem, Timeline } from '../../property/alerts/timeline.ts';
 

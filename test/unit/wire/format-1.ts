@@ -1,6 +1,9 @@
 /** Writes commands and snapshots as format 1 did: nothing in the source does so any more. */
 import type { MetadataSnapshot } from '../../../src/core/metadata/metadata-state.ts';
-import type { FunctionRecordOfFormat1, FunctionSpecOfFormat1 } from '../../../src/core/model/format-1.ts';
+import type {
+  FunctionRecordOfFormat1,
+  FunctionSpecOfFormat1,
+} from '../../../src/core/model/functions/format-1.ts';
 import type { PutFunctionOfFormat1 } from '../../../src/core/model/metadata.ts';
 import { fromHex } from '../../../src/lib/hex.ts';
 import type * as common from '../../../src/wire/gen/baton/v1/common.ts';

@@ -6,7 +6,7 @@ import { encodeSpecBatch, encodeSpecSnapshot } from '../../../src/wire/broadcast
 import { encodeLookupReply } from '../../../src/wire/data-plane-codec.ts';
 import { encodeCommand } from '../../../src/wire/worker-codec.ts';
 import { createSandbox, functionRecord } from '../../fixtures/functions.ts';
-import { routedFunction } from '../../../src/core/model/routed-function.ts';
+import { routedFunction } from '../../../src/core/model/functions/routed-function.ts';
 
 interface Field {
   readonly name: string;

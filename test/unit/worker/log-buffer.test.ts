@@ -1,6 +1,6 @@
 /** Lines that are not on disk yet. */
 import { describe, expect, it } from 'vitest';
-import type { LogQuery, LogReply } from '../../../src/core/model/query.ts';
+import type { LogQuery, LogReply } from '../../../src/core/model/messages/query.ts';
 import { LogBuffer } from '../../../src/core/worker/log-buffer.ts';
 import { LogSearch } from '../../../src/core/worker/log-search.ts';
 import { functionUid, sandboxId } from '../../../src/lib/ids.ts';

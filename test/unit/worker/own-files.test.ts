@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { create as pack } from 'tar';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { processExit } from '../../../src/core/model/exit.ts';
+import { processExit } from '../../../src/core/model/messages/exit.ts';
 import { ArtifactCache } from '../../../src/sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../../src/adapters/artifact-file/artifact-file.ts';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';

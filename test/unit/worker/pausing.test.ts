@@ -1,6 +1,6 @@
 /** A worker's cache of paused sandboxes (PC1 to PC4). */
 import { describe, expect, it } from 'vitest';
-import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/command.ts';
+import type { CreateSandbox, WorkerCommand } from '../../../src/core/model/messages/command.ts';
 import type { SandboxSpec } from '../../../src/core/model/function.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import { functionName, functionUid, revisionId, sandboxId, type Digest } from '../../../src/lib/ids.ts';

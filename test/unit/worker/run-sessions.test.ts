@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CreateSandbox } from '../../../src/core/model/command.ts';
+import type { CreateSandbox } from '../../../src/core/model/messages/command.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
 import { RunSessions } from '../../../src/worker/run-sessions.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { WorkerReport } from '../../../src/core/model/worker-report.ts';
+import type { WorkerReport } from '../../../src/core/model/messages/worker-report.ts';
 import { WorkerCore } from '../../../src/core/worker/worker-core.ts';
 import type { Digest } from '../../../src/lib/ids.ts';
 

@@ -3,10 +3,10 @@
  * That page and baton.schema.json are generated from them. spec.ts parses with this schema, and checks the rules between keys.
  */
 import { z } from 'zod';
-import type { SpecPart } from '../../../core/model/revision-keys.ts';
-import type { FunctionSettings, SettingName } from '../../../core/model/settings.ts';
+import type { SpecPart } from '../../../core/model/functions/revision-keys.ts';
+import type { FunctionSettings, SettingName } from '../../../core/model/functions/settings.ts';
 import { isLabel } from '../../../lib/ids.ts';
-import { settingSchemas } from '../settings.ts';
+import { settingSchemas } from './settings.ts';
 import { routing, type RoutingKeys } from './routing.ts';
 import { sandbox, type SandboxKeys } from './sandbox.ts';
 import { scaling, type ScalingKeys } from './scaling.ts';

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { LOAD_BALANCING, type FunctionSpec } from '../../../core/model/function.ts';
-import { FIXED_DEFAULTS } from '../../../core/model/set-keys.ts';
+import { FIXED_DEFAULTS } from '../../../core/model/functions/set-keys.ts';
 import { whole, type Schemas } from './schemas.ts';
 
 /**

@@ -5,11 +5,11 @@
  */
 import { z } from 'zod';
 import { PLACEMENT_STRATEGIES, type FunctionSpec } from '../../../core/model/function.ts';
-import { DEFAULT_STABLE_WINDOW_MS } from '../../../core/model/grace.ts';
-import { FIXED_DEFAULTS } from '../../../core/model/set-keys.ts';
+import { DEFAULT_STABLE_WINDOW_MS } from '../../../core/model/functions/grace.ts';
+import { FIXED_DEFAULTS } from '../../../core/model/functions/set-keys.ts';
 import { isLabelKey, isLabelValue, LABEL_KEY_HINT, LABEL_VALUE_HINT } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
-import { commandLine, processes } from '../process-keys.ts';
+import { commandLine, processes } from './process-keys.ts';
 import { map, whole, type Schemas } from './schemas.ts';
 
 /** The defaults of these two keys depend on other keys, so spec.ts adds them after parsing. */

@@ -6,7 +6,7 @@
 import type { ApiClient, FunctionMessage } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';
 import { PROJECT_VARIABLE, projectFactsIn, type ProjectFacts } from '../../../lib/formats.ts';
-import { currentFunction } from '../../commands/current.ts';
+import { currentFunction } from '../../commands/functions/current.ts';
 import type { Context } from '../../context.ts';
 import { storedOf, type Stored } from '../layers/stored.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';

@@ -6,7 +6,7 @@
  */
 import { dirname, resolve } from 'node:path';
 import { isSettingName } from '../../../api/client/client.ts';
-import { parseFunctionDocument } from '../../../api/resources/spec.ts';
+import { parseFunctionDocument } from '../../../api/resources/documents/spec.ts';
 import { PROJECT_VARIABLE, type LambdaRoute, type ProjectFacts } from '../../../lib/formats.ts';
 import { shellWord } from '../../../packaging/files/source.ts';
 import type { Member } from '../../../packaging/lambda-projects/layout.ts';

@@ -4,7 +4,7 @@
  * build would bring back.
  */
 import { FILLED_KEYS, isSettingName, settingsAfter } from '../../../api/client/client.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/spec.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/documents/spec.ts';
 import {
   INTERPRETER_DIRECTORY,
   PROJECT_VARIABLE,

@@ -41,12 +41,12 @@ import {
   withSettingFiles,
   type Overrides,
 } from '../project/project.ts';
-import { tellNotices } from '../../commands/answers.ts';
-import { currentFunction, readAhead } from '../../commands/current.ts';
+import { tellNotices } from '../../commands/functions/answers.ts';
+import { currentFunction, readAhead } from '../../commands/functions/current.ts';
 import type { DeployFlags } from '../flags.ts';
 import { DEFAULT_LIFETIME_MS, type PreviewFlags } from './preview-flags.ts';
 import { moveHosts, previewHostsOf } from './preview-hosts.ts';
-import { timeText } from '../../commands/preview.ts';
+import { timeText } from '../../commands/functions/preview.ts';
 import { demandOwnVariables } from './preview-variables.ts';
 import { inheritedKeys, secretValues, withSecrets, type Member } from './preview-secrets.ts';
 import { documentsTarget, putFunctions, type Target } from '../put-functions.ts';

@@ -9,7 +9,7 @@ import { hostsIn, PreviewHosts } from '../../../api/client/preview-hosts.ts';
 import type { Context } from '../../context.ts';
 import type { Described } from '../project/functions-file.ts';
 import { printable } from '../../terminal/terminal.ts';
-import { keysText } from '../../commands/answers.ts';
+import { keysText } from '../../commands/functions/answers.ts';
 
 type Document = Described['document'];
 

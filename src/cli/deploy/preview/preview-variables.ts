@@ -9,7 +9,7 @@ import { BatonError } from '../../../lib/errors.ts';
 import type { Context } from '../../context.ts';
 import type { Layered } from '../layers/described.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';
-import { tellNotices } from '../../commands/answers.ts';
+import { tellNotices } from '../../commands/functions/answers.ts';
 import type { DeployFlags } from '../flags.ts';
 
 /**

@@ -7,7 +7,7 @@ import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { changedKeys, documentFromWire, type FunctionMessage } from '../../../api/client/client.ts';
-import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/spec.ts';
+import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/documents/spec.ts';
 import { BatonError } from '../../../lib/errors.ts';
 import { parseImageName } from '../../../images/image-name.ts';
 import type { Context } from '../../context.ts';

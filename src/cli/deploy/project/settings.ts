@@ -11,7 +11,7 @@ import {
   SHORT_KEYS,
   type SettingName,
 } from '../../../api/client/client.ts';
-import { functionDocumentSchema } from '../../../api/resources/spec.ts';
+import { functionDocumentSchema } from '../../../api/resources/documents/spec.ts';
 import { readTextFile } from '../../../config/text.ts';
 import { isProcessName } from '../../../lib/ids.ts';
 import { isMap } from '../../../lib/objects.ts';

@@ -1,8 +1,8 @@
 /**
  * Recognizes lingering sandboxes. By default, an idle function keeps its last sandbox for 15 minutes
- * (core/model/grace.ts), so that a rare caller finds it warm. Once it has been idle for so long that the
- * short grace period would have stopped it, the sandbox counts as lingering. That is after 90 seconds, plus
- * any longer `stableWindow` or `scaleDownDelay`.
+ * (core/model/functions/grace.ts), so that a rare caller finds it warm. Once it has been idle for so long
+ * that the short grace period would have stopped it, the sandbox counts as lingering. That is after 90
+ * seconds, plus any longer `stableWindow` or `scaleDownDelay`.
  *
  * A lingering sandbox is only a cache, so nothing should wait for it. The search for room (ranks.ts) and
  * moves (scaling/draining.ts) ask `isLingering`. A grace period that the user has set lets no sandbox linger.
@@ -11,8 +11,8 @@
  *   KW2  If it has to move, as in a drain or an upgrade, it stops without a replacement.
  *   KW3  In both cases it gets only 1.5 s to exit, with the exceptions in sandboxes/exit-time.ts.
  */
-import { LONG_GRACE_MS, SHORT_GRACE_MS } from '../../model/grace.ts';
-import { isSet } from '../../model/set-keys.ts';
+import { LONG_GRACE_MS, SHORT_GRACE_MS } from '../../model/functions/grace.ts';
+import { isSet } from '../../model/functions/set-keys.ts';
 import type { Placed, WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 

@@ -6,8 +6,8 @@
  * A quota and a worker are both pools of room, and have the same members `used`, `allocated`, `promise`,
  * `wouldFit` and `couldTake`. So one search for sandboxes to stop (victims.ts) serves both.
  */
-import { SANDBOX_RESOURCES, type QuotaLimits, type SandboxResource } from '../../model/quota.ts';
-import type { ResourceSpec } from '../../model/resources.ts';
+import { SANDBOX_RESOURCES, type QuotaLimits, type SandboxResource } from '../../model/cluster/quota.ts';
+import type { ResourceSpec } from '../../model/functions/resources.ts';
 import { take, type Room } from '../room.ts';
 
 interface Sized {

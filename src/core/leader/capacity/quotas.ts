@@ -22,9 +22,9 @@
  *        a chain of calls that is longer than its quota would stop each other.
  */
 import type { FunctionName } from '../../../lib/ids.ts';
-import { amountText, RESOURCE_NAMES, type Quota, type ReachedQuota } from '../../model/quota.ts';
-import type { ResourceSpec } from '../../model/resources.ts';
-import { reaches } from '../../model/token.ts';
+import { amountText, RESOURCE_NAMES, type Quota, type ReachedQuota } from '../../model/cluster/quota.ts';
+import type { ResourceSpec } from '../../model/functions/resources.ts';
+import { reaches } from '../../model/cluster/token.ts';
 import { decideNextTick, watchScale } from '../agenda/agenda.ts';
 import {
   isEnding,

@@ -24,7 +24,7 @@
  *   RS4  A peak that no sandbox has any more is only a guess. A lasting queue of requests ends it, unless the
  *        kernel has killed a sandbox in the last ten minutes.
  */
-import { declaredMiB, unmeasuredMiB, type MemoryKeys, memoryLimitOf } from '../../model/memory.ts';
+import { declaredMiB, unmeasuredMiB, type MemoryKeys, memoryLimitOf } from '../../model/functions/memory.ts';
 
 const HALF_LIFE_MS = 600_000;
 /**

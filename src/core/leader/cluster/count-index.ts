@@ -7,7 +7,7 @@
  * visits only the workers that have counted it.
  */
 import type { RevisionId } from '../../../lib/ids.ts';
-import type { RevisionCounts } from '../../model/worker-report.ts';
+import type { RevisionCounts } from '../../model/messages/worker-report.ts';
 
 /** The part of a worker's record that this index reads. */
 export interface Reporter {

@@ -1,12 +1,18 @@
 /**
  * The leader's record of one data plane, a proxy that sends callers' requests to sandboxes. data-planes.ts
  * fills it from the data plane's messages, and the other folders read it for load and acknowledgements.
- * Fields without a comment are copies from the last `DataPlaneReport` (core/model/data-plane-report.ts).
+ * Fields without a comment are copies from the last `DataPlaneReport`
+ * (core/model/messages/data-plane-report.ts).
  */
 import type { DataPlaneId, FunctionUid, RevisionId, SandboxId } from '../../../lib/ids.ts';
-import type { NestedCall, RevisionLoad, SandboxUse, Suspicion } from '../../model/data-plane-report.ts';
+import type {
+  NestedCall,
+  RevisionLoad,
+  SandboxUse,
+  Suspicion,
+} from '../../model/messages/data-plane-report.ts';
 import { NO_FENCE, NO_INCARNATION, type Fence, type Incarnation } from '../../model/fence.ts';
-import type { ProcessInfo } from '../../model/process-info.ts';
+import type { ProcessInfo } from '../../model/messages/process-info.ts';
 import { Reachability } from './checked.ts';
 
 export class DataPlaneNode {

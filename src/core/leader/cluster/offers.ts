@@ -3,7 +3,7 @@
  * host that sandboxes can mount, and an offer is a worker's report of one. The offers of dead workers are
  * included, and those of removed workers are not.
  */
-import type { VolumeOffer } from '../../model/volume.ts';
+import type { VolumeOffer } from '../../model/functions/volume.ts';
 import type { WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { isListed } from './forgetting.ts';

@@ -12,7 +12,7 @@
  *        its own, such as a full or slow disk. It gets starts only if no other has room.
  */
 import type { DataPlaneId, WorkerId } from '../../../lib/ids.ts';
-import type { ConnectionCheck } from '../../model/condition.ts';
+import type { ConnectionCheck } from '../../model/messages/condition.ts';
 import type { WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import type { Reachability } from './checked.ts';

@@ -9,7 +9,7 @@
  */
 import type { WorkerId } from '../../../lib/ids.ts';
 import { orderIncarnation, type Incarnation } from '../../model/fence.ts';
-import type { ResourceSpec } from '../../model/resources.ts';
+import type { ResourceSpec } from '../../model/functions/resources.ts';
 import { NO_RESOURCES, WorkerNode } from '../nodes.ts';
 import { take } from '../room.ts';
 import type { LeaderState } from '../state.ts';

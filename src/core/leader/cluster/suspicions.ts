@@ -15,8 +15,8 @@
  */
 import type { DataPlaneId, RevisionId, WorkerId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
-import type { ConnectionCheck } from '../../model/condition.ts';
-import type { Suspicion } from '../../model/data-plane-report.ts';
+import type { ConnectionCheck } from '../../model/messages/condition.ts';
+import type { Suspicion } from '../../model/messages/data-plane-report.ts';
 import { decideNextTick } from '../agenda/agenda.ts';
 import type { WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';

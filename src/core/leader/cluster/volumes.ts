@@ -13,7 +13,7 @@
  *   VO3  When another host begins to offer a volume, the sandboxes on hosts that no longer offer it are
  *        replaced.
  */
-import { volumeNames, type VolumeOffer } from '../../model/volume.ts';
+import { volumeNames, type VolumeOffer } from '../../model/functions/volume.ts';
 import type { WorkerNode } from '../nodes.ts';
 import { restart } from '../rollouts/outdated.ts';
 import type { LeaderState } from '../state.ts';

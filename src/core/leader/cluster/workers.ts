@@ -14,7 +14,7 @@ import { limits } from '../../../lib/limits.ts';
 import { CommandSession } from '../../fleet/command-session.ts';
 import type { MergeResult } from '../../fleet/worker-view.ts';
 import { compareFence, NO_INCARNATION, orderIncarnation, type Incarnation } from '../../model/fence.ts';
-import type { WorkerHeartbeat, WorkerReport } from '../../model/worker-report.ts';
+import type { WorkerHeartbeat, WorkerReport } from '../../model/messages/worker-report.ts';
 import { joinHost, noteSizes, reviewMemory } from '../capacity/memory.ts';
 import type { Placed, WorkerNode } from '../nodes.ts';
 import { acknowledgeCreates } from '../sandboxes/creation.ts';

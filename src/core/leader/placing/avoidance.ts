@@ -14,7 +14,7 @@
  * revisions, but not a change of leader.
  */
 import type { DataPlaneId, FunctionName, FunctionUid } from '../../../lib/ids.ts';
-import type { SandboxResults } from '../../model/data-plane-report.ts';
+import type { SandboxResults } from '../../model/messages/data-plane-report.ts';
 import type { FunctionRecord, FunctionSpec } from '../../model/function.ts';
 import type { Candidate } from '../../placement/filter.ts';
 import { isDoubted } from '../cluster/suspicions.ts';

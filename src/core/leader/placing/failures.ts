@@ -11,7 +11,7 @@
 import { TIMEOUT_STATUS } from '../../../lib/formats.ts';
 import { limits } from '../../../lib/limits.ts';
 import { shortened } from '../../../lib/text.ts';
-import type { DescribedExit } from '../../model/exit.ts';
+import type { DescribedExit } from '../../model/messages/exit.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { placeOf } from '../views/avoided.ts';

@@ -17,7 +17,7 @@ import { percentText } from '../../../lib/quantities.ts';
 import type { Comparison } from '../../metrics/comparison.ts';
 import { judge, type Judgement, type Side } from '../../metrics/judgement.ts';
 import { VisitorTally } from '../../metrics/visitor-tally.ts';
-import { runningCanary, stepPercent, type Canary } from '../../model/canary.ts';
+import { runningCanary, stepPercent, type Canary } from '../../model/functions/canary.ts';
 import type { FunctionRecord } from '../../model/function.ts';
 import {
   errorRateOf,
@@ -26,7 +26,7 @@ import {
   type Outcomes,
   type RequestCounts,
   type Responses,
-} from '../../model/request-counts.ts';
+} from '../../model/messages/request-counts.ts';
 import type { CanaryWatch } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { revisionActivity } from '../views/activity.ts';

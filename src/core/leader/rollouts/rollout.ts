@@ -22,7 +22,7 @@
  */
 import type { FunctionUid } from '../../../lib/ids.ts';
 import { isInUse, isSettled, percentOf, type FunctionRecord } from '../../model/function.ts';
-import { startWaitOf } from '../../model/routed-function.ts';
+import { startWaitOf } from '../../model/functions/routed-function.ts';
 import { decideNextTick, wake, watchScale } from '../agenda/agenda.ts';
 import { isPublished } from '../sandboxes/stalled.ts';
 import type { DataPlaneNode } from '../cluster/data-plane-node.ts';

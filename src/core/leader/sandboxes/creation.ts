@@ -8,7 +8,7 @@
  * that the next placement does not count on the same room.
  */
 import { revisionId, type SandboxId } from '../../../lib/ids.ts';
-import type { CreateSandbox } from '../../model/command.ts';
+import type { CreateSandbox } from '../../model/messages/command.ts';
 import type { Task } from '../../model/task.ts';
 import { sourcesFor } from '../cluster/code-sources.ts';
 import { countCreated } from '../cluster/roster.ts';

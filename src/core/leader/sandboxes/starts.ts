@@ -9,7 +9,7 @@
  */
 import type { SandboxId } from '../../../lib/ids.ts';
 import type { StartStage } from '../../model/sandbox.ts';
-import type { StartTimes } from '../../model/timing.ts';
+import type { StartTimes } from '../../model/messages/timing.ts';
 import { micros } from '../../timing/cold-start.ts';
 
 interface Start {

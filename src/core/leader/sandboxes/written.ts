@@ -11,7 +11,7 @@ import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { isInUse, type FunctionRecord, type Revision, type SandboxSpec } from '../../model/function.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
-import { isMountedAt, mountsOf, type WrittenFile } from '../../model/volume.ts';
+import { isMountedAt, mountsOf, type WrittenFile } from '../../model/functions/volume.ts';
 import { isEnding } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';

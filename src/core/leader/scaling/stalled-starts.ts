@@ -12,7 +12,7 @@
  *   SS2  A revision's start that is older than eight seconds stays until the disk counts as failed. It may be
  *        nearly ready, and a second start could outlast its callers.
  */
-import type { Fault } from '../../model/condition.ts';
+import type { Fault } from '../../model/messages/condition.ts';
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import { decideNextTick } from '../agenda/agenda.ts';
 import { fitRequestOf, type NamedSpec, type Sandbox, type WorkerNode } from '../nodes.ts';

@@ -25,9 +25,9 @@
 import type { FunctionName } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
 import { shortened } from '../../../lib/text.ts';
-import { exitOf, withBackoff } from '../../model/exit.ts';
+import { exitOf, withBackoff } from '../../model/messages/exit.ts';
 import { mainRevision, type FunctionRecord, type ProcessSpec } from '../../model/function.ts';
-import { argvOf, hasLine, isUncounted, lineKey } from '../../model/procfile.ts';
+import { argvOf, hasLine, isUncounted, lineKey } from '../../model/functions/procfile.ts';
 import type { SandboxStatus } from '../../model/sandbox.ts';
 import { EVICTION_MS } from '../capacity/make-room.ts';
 import type { PlacedTask, RevisionNode } from '../nodes.ts';

@@ -15,8 +15,8 @@ import { mostlyFails, type RecentRequests } from '../../metrics/failed-share.ts'
 import { keepsFailing, NO_RUN, runAfter, type FailureRun } from '../../metrics/failure-run.ts';
 import { RequestHistory } from '../../metrics/request-history.ts';
 import type { FunctionRecord } from '../../model/function.ts';
-import type { RequestCounts } from '../../model/request-counts.ts';
-import type { RevisionTimes } from '../../model/timing.ts';
+import type { RequestCounts } from '../../model/messages/request-counts.ts';
+import type { RevisionTimes } from '../../model/messages/timing.ts';
 import type { RevisionNode, WorkerNode } from '../nodes.ts';
 import { countStopping, scaleOf } from '../sandboxes/counts.ts';
 import { noteAbandoned } from '../scaling/cpu-use.ts';

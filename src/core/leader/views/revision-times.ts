@@ -6,7 +6,7 @@
  * Data planes measure the times, and activity.ts passes each report to `add`. Nothing is stored, so the
  * figures begin anew with each leader.
  */
-import type { ColdStart, RevisionTimes } from '../../model/timing.ts';
+import type { ColdStart, RevisionTimes } from '../../model/messages/timing.ts';
 import { totalOf } from '../../timing/cold-start.ts';
 import { Durations } from '../../timing/durations.ts';
 import type { PercentilesView, TimesView } from '../types.ts';

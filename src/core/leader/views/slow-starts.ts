@@ -7,10 +7,10 @@
  * periodic broadcast, and data planes keep their requests queued for longer (core/dispatch/start-waits.ts).
  */
 import type { RevisionId } from '../../../lib/ids.ts';
-import { startWaitOf } from '../../model/routed-function.ts';
+import { startWaitOf } from '../../model/functions/routed-function.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
-import { SLOW_START_MS } from '../../model/broadcast.ts';
+import { SLOW_START_MS } from '../../model/messages/broadcast.ts';
 
 /** Bounds the size of a beacon. */
 const MAX_LISTED = 256;

@@ -8,7 +8,7 @@
  * the same conditions, so that it names only functions that would really move.
  */
 import type { FunctionName, WorkerId } from '../../../lib/ids.ts';
-import type { ResourceSpec } from '../../model/resources.ts';
+import type { ResourceSpec } from '../../model/functions/resources.ts';
 import { areVeryUneven, fullnessOf, isWorthMoving } from '../../placement/evenness.ts';
 import { fits } from '../../placement/filter.ts';
 import { Spread } from '../../placement/spread.ts';

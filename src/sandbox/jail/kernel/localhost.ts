@@ -1,24 +1,30 @@
 /**
- * The rules inside a sandbox's network namespace, which lead from its localhost to open ports of the host's. The namespace belongs to the
- * host's user namespace, so no code in a jail can change them.
+ * The rules inside a sandbox's network namespace, which lead from its localhost to open ports of the host's.
+ * The namespace belongs to the host's user namespace, so no code in a jail can change them.
  *
  *   LH1  a socket of the sandbox itself always comes first;
- *   LH2  only a port in the set `open` leaves the sandbox. The set starts as the worker's `hostPorts`, and can only shrink;
- *   LH3  the sandbox's own kernel refuses any other port, and the host gets a copy of the attempt (../network-refusals.ts).
+ *   LH2  only a port in the set `open` leaves the sandbox. The set starts as the worker's `hostPorts`, and
+ *        can only shrink;
+ *   LH3  the sandbox's own kernel refuses any other port, and the host gets a copy of the attempt
+ *        (../network/refusals.ts).
  *
- * NAT cannot do this: it decides on the way out, and only on the way in can a rule look up the receiving socket. So a packet without a
- * socket is rewritten and duplicated to eth0, and replies are rewritten back. No connection is tracked.
+ * NAT cannot do this: it decides on the way out, and only on the way in can a rule look up the receiving
+ * socket. So a packet without a socket is rewritten and duplicated to eth0, and replies are rewritten back.
+ * No connection is tracked.
  */
 import type { HostPorts } from '../../../lib/host-ports.ts';
-import type { Addresses } from '../network-addresses.ts';
-import { rangesOf } from '../port-ranges.ts';
+import type { Addresses } from '../network/addresses.ts';
+import { rangesOf } from '../network/port-ranges.ts';
 import * as nft from './nftables.ts';
 
 const LOOPBACK = '127.0.0.1';
 export const LOOPBACK_INDEX = 1;
 const OPEN = 'open';
 const table = new nft.Table('localhost');
-/** Both ends see a loopback interface, and would send segments that do not fit the 1,500 bytes of the link between them. */
+/**
+ * Both ends see a loopback interface, and would send segments that do not fit the 1,500 bytes of the link
+ * between them.
+ */
 const CLAMP = nft.HAS_SYN.concat(nft.setSegmentSize(1_460));
 const TO_LOOPBACK = nft.setAddress('saddr', LOOPBACK).concat(nft.setAddress('daddr', LOOPBACK));
 const IS_OPEN = nft.portIsIn(OPEN);

@@ -2,7 +2,7 @@
 import { closeSync, existsSync, write, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { HostPorts } from '../../../lib/host-ports.ts';
-import { Addresses, GATEWAY_MAC, INTERFACE, macOf } from '../network-addresses.ts';
+import { Addresses, GATEWAY_MAC, INTERFACE, macOf } from '../network/addresses.ts';
 import { libc, systemError } from './libc.ts';
 import { leadToHost, LOOPBACK_INDEX, restrictTo } from './localhost.ts';
 import { inside, insideNew } from './namespaces.ts';

@@ -1,7 +1,7 @@
 /** Asks whether a jail listens on a port. A start asks many times, and a socket of Node costs much more than these calls. */
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
-import { accepts } from '../../process/connecting.ts';
+import { accepts } from '../../process/start/connecting.ts';
 import { AF_INET, CLOSE_ON_EXEC, errno, libc, NON_BLOCKING, SOCK_STREAM } from './libc.ts';
 import { be16, ipv4, u16 } from './netlink.ts';
 

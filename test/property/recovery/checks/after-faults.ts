@@ -7,7 +7,7 @@
  *   3. The leader is killed, and the next one hands over. Neither failover may start or stop a sandbox, or
  *      fail a call to a warm function (R2).
  */
-import { joinAddress } from '../../../../src/core/model/address.ts';
+import { joinAddress } from '../../../../src/core/model/functions/address.ts';
 import type { FunctionRecord } from '../../../../src/core/model/function.ts';
 import type { DataPlaneId } from '../../../../src/lib/ids.ts';
 import { names, unsettled } from './agreement.ts';

@@ -3,11 +3,11 @@
  * it, and every later one must apply the same. It also keeps the past routes of each function.
  */
 import { MetadataState } from '../../../../src/core/metadata/metadata-state.ts';
-import { revisionAt, splitAddress } from '../../../../src/core/model/address.ts';
+import { revisionAt, splitAddress } from '../../../../src/core/model/functions/address.ts';
 import type { FunctionRecord, Revision } from '../../../../src/core/model/function.ts';
 import type { MetadataCommand, MetadataOutcome, RequestId } from '../../../../src/core/model/metadata.ts';
 import type { FunctionName, FunctionUid, RevisionId } from '../../../../src/lib/ids.ts';
-import { routedFunction } from '../../../../src/core/model/routed-function.ts';
+import { routedFunction } from '../../../../src/core/model/functions/routed-function.ts';
 
 interface Version {
   /** From which on it was in force. */

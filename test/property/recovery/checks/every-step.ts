@@ -17,10 +17,10 @@ import type {
   EndpointBatch,
   EndpointChange,
   EndpointSnapshot,
-} from '../../../../src/core/model/broadcast.ts';
-import type { CommandEnvelope, CreateSandbox } from '../../../../src/core/model/command.ts';
+} from '../../../../src/core/model/messages/broadcast.ts';
+import type { CommandEnvelope, CreateSandbox } from '../../../../src/core/model/messages/command.ts';
 import { compareFence, NO_FENCE, type Fence } from '../../../../src/core/model/fence.ts';
-import type { DataPlaneReport } from '../../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport } from '../../../../src/core/model/messages/data-plane-report.ts';
 import type { MetadataCommand } from '../../../../src/core/model/metadata.ts';
 import { isSameOwner, type Endpoint, type SandboxOwner } from '../../../../src/core/model/sandbox.ts';
 import type { ReplicaId, RevisionId, SandboxId, WorkerId } from '../../../../src/lib/ids.ts';

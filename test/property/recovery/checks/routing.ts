@@ -4,7 +4,7 @@
  * and which routes its data plane had reported to follow. The result must fit some state of the committed
  * metadata since then.
  */
-import type { DataPlaneReport } from '../../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport } from '../../../../src/core/model/messages/data-plane-report.ts';
 import type { RevisionId } from '../../../../src/lib/ids.ts';
 import { versionOf } from '../../../sim/sim-sandboxes.ts';
 import { FUNCTIONS } from '../histories/function-names.ts';

@@ -3,7 +3,7 @@
  */
 import { unreachable } from '../../../../src/lib/assert.ts';
 import type { DataPlaneId, FunctionName, ReplicaId, WorkerId } from '../../../../src/lib/ids.ts';
-import { joinAddress } from '../../../../src/core/model/address.ts';
+import { joinAddress } from '../../../../src/core/model/functions/address.ts';
 import type { RouteFunction } from '../../../../src/core/model/metadata.ts';
 import { FUNCTIONS, TAG } from './function-names.ts';
 import type { Concern, Direction, Weather } from '../network.ts';

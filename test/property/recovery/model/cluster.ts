@@ -2,7 +2,7 @@
  * The model cluster: production cores under virtual time, without promises, bytes or sockets, so that a history is cheap to run
  * and a counterexample shrinks to a few lines.
  */
-import type { Cordon } from '../../../../src/core/model/command.ts';
+import type { Cordon } from '../../../../src/core/model/messages/command.ts';
 import type { FunctionRecord } from '../../../../src/core/model/function.ts';
 import type { SandboxStatus } from '../../../../src/core/model/sandbox.ts';
 import type { DataPlaneId, FunctionName, ReplicaId, SandboxId, WorkerId } from '../../../../src/lib/ids.ts';

@@ -19,13 +19,13 @@ import type {
   EndpointSnapshot,
   SpecBatch,
   SpecSnapshot,
-} from '../../../../src/core/model/broadcast.ts';
+} from '../../../../src/core/model/messages/broadcast.ts';
 import type {
   DataPlaneMessage,
   DataPlaneReport,
   LookupReply,
   PullStream,
-} from '../../../../src/core/model/data-plane-report.ts';
+} from '../../../../src/core/model/messages/data-plane-report.ts';
 import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../../../src/core/model/fence.ts';
 import type { RoutedRevision } from '../../../../src/core/model/function.ts';
 import type { DataPlaneId, RevisionId } from '../../../../src/lib/ids.ts';

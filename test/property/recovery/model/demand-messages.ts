@@ -1,5 +1,11 @@
-/** The demand of a data plane: revisions whose queues the current leader has not acknowledged, and the repeated messages about them. */
-import type { Demand as DemandMessage, RevisionLoad } from '../../../../src/core/model/data-plane-report.ts';
+/**
+ * The demand of a data plane: revisions whose queues the current leader has not acknowledged, and the
+ * repeated messages about them.
+ */
+import type {
+  Demand as DemandMessage,
+  RevisionLoad,
+} from '../../../../src/core/model/messages/data-plane-report.ts';
 import { compareFence, type Fence } from '../../../../src/core/model/fence.ts';
 import type { RevisionId } from '../../../../src/lib/ids.ts';
 import type { World } from './interfaces.ts';

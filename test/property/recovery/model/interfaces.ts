@@ -28,10 +28,14 @@ import type {
   EndpointSnapshot,
   SpecBatch,
   SpecSnapshot,
-} from '../../../../src/core/model/broadcast.ts';
-import type { CommandEnvelope, CreateSandbox, WorkerNotice } from '../../../../src/core/model/command.ts';
+} from '../../../../src/core/model/messages/broadcast.ts';
+import type {
+  CommandEnvelope,
+  CreateSandbox,
+  WorkerNotice,
+} from '../../../../src/core/model/messages/command.ts';
 import type { Fence, Incarnation } from '../../../../src/core/model/fence.ts';
-import type { DataPlaneReport, LookupReply } from '../../../../src/core/model/data-plane-report.ts';
+import type { DataPlaneReport, LookupReply } from '../../../../src/core/model/messages/data-plane-report.ts';
 import type { Endpoint, SandboxStatus } from '../../../../src/core/model/sandbox.ts';
 import type { WorkerCore } from '../../../../src/core/worker/worker-core.ts';
 import type { EventQueue } from '../../../sim/event-queue.ts';

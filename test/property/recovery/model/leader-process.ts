@@ -5,11 +5,11 @@
 import { Leader } from '../../../../src/core/leader/leader.ts';
 import type { LeaderEffect, TrialResult } from '../../../../src/core/leader/types.ts';
 import type { FunctionChange } from '../../../../src/core/metadata/metadata-state.ts';
-import type { EndpointSnapshot, SpecSnapshot } from '../../../../src/core/model/broadcast.ts';
-import type { LookupReply } from '../../../../src/core/model/data-plane-report.ts';
+import type { EndpointSnapshot, SpecSnapshot } from '../../../../src/core/model/messages/broadcast.ts';
+import type { LookupReply } from '../../../../src/core/model/messages/data-plane-report.ts';
 import type { Fence } from '../../../../src/core/model/fence.ts';
 import type { TrialPlan } from '../../../../src/core/leader/nodes.ts';
-import { splitAddress } from '../../../../src/core/model/address.ts';
+import { splitAddress } from '../../../../src/core/model/functions/address.ts';
 import type { RoutedFunction } from '../../../../src/core/model/function.ts';
 import type { MetadataOutcome, ProposedCommand } from '../../../../src/core/model/metadata.ts';
 import type { MetadataState } from '../../../../src/core/metadata/metadata-state.ts';
@@ -26,7 +26,7 @@ import type { DataPlaneMember, LeaderHost, LeaderMember, World } from './interfa
 import type { Stream } from '../network.ts';
 import { LEASE_MS, SUSPICION_MS } from './timing.ts';
 import { leaderOptions } from '../../../unit/leader/options.ts';
-import { routedFunction } from '../../../../src/core/model/routed-function.ts';
+import { routedFunction } from '../../../../src/core/model/functions/routed-function.ts';
 import { EMPTY_BEACON } from '../../../fixtures/beacons.ts';
 
 const TICK_MS = 20;

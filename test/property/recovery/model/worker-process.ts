@@ -1,6 +1,12 @@
-/** One incarnation of a worker: the production core, and sandboxes that start, serve and end in virtual time. */
-import type { CommandEnvelope, CreateSandbox, WorkerNotice } from '../../../../src/core/model/command.ts';
-import type { Beacon } from '../../../../src/core/model/broadcast.ts';
+/**
+ * One incarnation of a worker: the production core, and sandboxes that start, serve and end in virtual time.
+ */
+import type {
+  CommandEnvelope,
+  CreateSandbox,
+  WorkerNotice,
+} from '../../../../src/core/model/messages/command.ts';
+import type { Beacon } from '../../../../src/core/model/messages/broadcast.ts';
 import { NO_FENCE, type Fence } from '../../../../src/core/model/fence.ts';
 import type { WorkerEffect } from '../../../../src/core/worker/types.ts';
 import { WorkerCore } from '../../../../src/core/worker/worker-core.ts';

@@ -2,9 +2,9 @@
  * Clients that deploy, route, delete and cordon through the API of any replica. One that insists goes on under the same request id until
  * it has an answer; the others may be left not knowing.
  */
-import { documentToWire } from '../../../../src/api/resources/document.ts';
-import { toFunctionDocument } from '../../../../src/api/resources/spec.ts';
-import type { Cordon } from '../../../../src/core/model/command.ts';
+import { documentToWire } from '../../../../src/api/resources/documents/document.ts';
+import { toFunctionDocument } from '../../../../src/api/resources/documents/spec.ts';
+import type { Cordon } from '../../../../src/core/model/messages/command.ts';
 import type { FunctionSpec } from '../../../../src/core/model/function.ts';
 import { unreachable } from '../../../../src/lib/assert.ts';
 import { isBatonError } from '../../../../src/lib/errors.ts';

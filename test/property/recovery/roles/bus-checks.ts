@@ -3,8 +3,8 @@
  * of which revision sandboxes are. A violation is the world's.
  */
 import { compareFence, NO_FENCE, type Fence } from '../../../../src/core/model/fence.ts';
-import type { CommandEnvelope } from '../../../../src/core/model/command.ts';
-import type { DataPlaneReport } from '../../../../src/core/model/data-plane-report.ts';
+import type { CommandEnvelope } from '../../../../src/core/model/messages/command.ts';
+import type { DataPlaneReport } from '../../../../src/core/model/messages/data-plane-report.ts';
 import type { SandboxStatus } from '../../../../src/core/model/sandbox.ts';
 import type { RevisionId } from '../../../../src/lib/ids.ts';
 import type { ControlPlane } from '../../../../src/control-plane/control-plane.ts';

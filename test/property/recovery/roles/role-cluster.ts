@@ -2,7 +2,7 @@
  * The production roles (ControlPlane, Worker, DataPlane) in the simulator's world, as the stage of a history: with promises, bytes, disks
  * and a bus of subjects.
  */
-import type { Cordon } from '../../../../src/core/model/command.ts';
+import type { Cordon } from '../../../../src/core/model/messages/command.ts';
 import type { FunctionRecord } from '../../../../src/core/model/function.ts';
 import {
   digest,

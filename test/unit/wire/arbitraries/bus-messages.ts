@@ -1,4 +1,6 @@
-/** Any value of every message between the leader, workers and data planes, within what the schema can hold. */
+/**
+ * Any value of every message between the leader, workers and data planes, within what the schema can hold.
+ */
 import fc, { type Arbitrary } from 'fast-check';
 import { codeOf } from '../../../../src/core/model/function.ts';
 import type {
@@ -8,8 +10,12 @@ import type {
   EndpointSnapshot,
   SpecBatch,
   SpecSnapshot,
-} from '../../../../src/core/model/broadcast.ts';
-import type { CommandEnvelope, WorkerCommand, WorkerNotice } from '../../../../src/core/model/command.ts';
+} from '../../../../src/core/model/messages/broadcast.ts';
+import type {
+  CommandEnvelope,
+  WorkerCommand,
+  WorkerNotice,
+} from '../../../../src/core/model/messages/command.ts';
 import type {
   DataPlaneMessage,
   DemandAck,
@@ -18,17 +24,17 @@ import type {
   Pull,
   PullReply,
   RevisionLoad,
-} from '../../../../src/core/model/data-plane-report.ts';
+} from '../../../../src/core/model/messages/data-plane-report.ts';
 import { type RoutedFunction } from '../../../../src/core/model/function.ts';
-import type { LogQuery, LogReply } from '../../../../src/core/model/query.ts';
+import type { LogQuery, LogReply } from '../../../../src/core/model/messages/query.ts';
 import type {
   Endpoint,
   RevisionOwner,
   SandboxOwner,
   SandboxStatus,
 } from '../../../../src/core/model/sandbox.ts';
-import type { RevisionTimes } from '../../../../src/core/model/timing.ts';
-import type { WorkerHeartbeat, WorkerReport } from '../../../../src/core/model/worker-report.ts';
+import type { RevisionTimes } from '../../../../src/core/model/messages/timing.ts';
+import type { WorkerHeartbeat, WorkerReport } from '../../../../src/core/model/messages/worker-report.ts';
 import {
   uint32,
   uint64,

@@ -1,6 +1,6 @@
 /** Any value of what replicas send each other and store, within what the schema can hold. */
 import fc, { type Arbitrary } from 'fast-check';
-import type { FunctionSpecOfFormat1 } from '../../../../src/core/model/format-1.ts';
+import type { FunctionSpecOfFormat1 } from '../../../../src/core/model/functions/format-1.ts';
 import {
   PLACEMENT_STRATEGIES,
   type FunctionRecord,
@@ -12,7 +12,7 @@ import type {
   PutFunctionOfFormat1,
   RequestId,
 } from '../../../../src/core/model/metadata.ts';
-import { ROLES } from '../../../../src/core/model/token.ts';
+import { ROLES } from '../../../../src/core/model/cluster/token.ts';
 import type { MetadataSnapshot } from '../../../../src/core/metadata/metadata-state.ts';
 import type { RaftBody, RaftMessage } from '../../../../src/core/raft/types.ts';
 import { replicaId } from '../../../../src/lib/ids.ts';

@@ -10,7 +10,7 @@ import {
   type RoutingSpec,
   type SandboxSpec,
 } from '../../../../src/core/model/function.ts';
-import type { Label } from '../../../../src/core/model/resources.ts';
+import type { Label } from '../../../../src/core/model/functions/resources.ts';
 import {
   dataPlaneId,
   digest,

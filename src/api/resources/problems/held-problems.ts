@@ -1,0 +1,16 @@
+/**
+ * Words the problem of `baton status` for a function whose next sandbox cannot start until a stopping one has
+ * finished its work. `getStatus` calls it for each such row of the leader.
+ */
+import type { HeldRow } from '../../../core/leader/sandboxes/awaited.ts';
+import type * as api from '../../../wire/gen/baton/api/v1/api.ts';
+
+export function heldProblem({ function: name, wait }: HeldRow): api.Problem {
+  return {
+    kind: 'held',
+    subject: name,
+    severity: 'warning',
+    message: `${name} has no sandbox in service, and its next one is ${wait}`,
+    hint: 'queued calls and requests run until their timeout at most; streams are cut before a waiting request would fail',
+  };
+}

@@ -1,0 +1,91 @@
+/**
+ * Words single facts of a status reply, such as the processes' versions, the earliest expiry of a
+ * certificate, and the last backup. The command line prints these texts, and health.ts uses some in its
+ * problems.
+ */
+import { ageText, counted, keysText } from '../../../lib/wording.ts';
+import { dateOf } from '../../../tls/certificate.ts';
+import type { BackupState, CertificateExpiry, ClusterStatus } from '../../../wire/gen/baton/api/v1/api.ts';
+
+/** Lists the processes by version, or returns undefined if all live ones run the same version. */
+export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {
+  const processes = [
+    ...replicas.filter(({ role }) => role !== 'unreachable'),
+    // A process can be known before its first report.
+    ...dataPlanes.filter(({ live, url }) => live && url !== ''),
+    ...workers.filter(({ state, driver }) => state === 'alive' && driver !== ''),
+  ];
+  const idsByVersion = new Map<string, string[]>();
+  for (const { id, version = '' } of processes) {
+    const ids = idsByVersion.get(version) ?? [];
+    ids.push(id);
+    idsByVersion.set(version, ids);
+  }
+  if (idsByVersion.size < 2) return undefined;
+  const groups = [...idsByVersion].map(([version, ids]) => `${version || 'unknown'} (${keysText(ids)})`);
+  return `processes run different versions: ${groups.join(', ')}`;
+}
+
+export type ExpiryState = 'valid' | 'expiring' | 'expired';
+
+export function expiryState({ expiresMs, warnMs }: CertificateExpiry, nowMs: number): ExpiryState {
+  if (nowMs > expiresMs) return 'expired';
+  return nowMs > warnMs ? 'expiring' : 'valid';
+}
+
+function certificateName({ owner, kind, subject }: CertificateExpiry): string {
+  if (kind === 'authority') return `the certificate authority ${JSON.stringify(subject)} of ${owner}`;
+  if (kind === 'caller') return `the caller certificate ${JSON.stringify(subject)} of ${owner}`;
+  return `the certificate of ${kind === 'nats' ? 'NATS server ' : ''}${owner}`;
+}
+
+/** Returns a text such as `the certificate of w1 expires in 12d, on 2031-05-17 09:30 UTC`. */
+export function expiryText(certificate: CertificateExpiry, nowMs: number): string {
+  const { expiresMs } = certificate;
+  const when = nowMs > expiresMs ? 'expired' : `expires in ${ageText(expiresMs - nowMs)},`;
+  return `${certificateName(certificate)} ${when} on ${dateOf(new Date(expiresMs).toISOString())}`;
+}
+
+export function renewalHint({ kind }: CertificateExpiry, isLocal: boolean): string {
+  if (kind === 'authority') return 'replace the authority: docs/operate/security.md#replace-the-cluster-ca';
+  return isLocal
+    ? 'to renew it: baton up --detach'
+    : 'renew it, and others of the same age: docs/operate/security.md#renew-certificates';
+}
+
+/** Explains how far the replicas can be downgraded, or returns undefined if there is no leader. */
+export function storedVersionText({ storedVersion }: ClusterStatus): string | undefined {
+  if (storedVersion === undefined) return undefined;
+  return storedVersion === ''
+    ? 'none yet, so replicas can go back to their previous release until the next deployment'
+    : `${storedVersion}, so replicas cannot be downgraded below it`;
+}
+
+/** Returns the message about a failure of the queue that is repaired, but has lost calls. */
+export function queueNotice({ queue }: ClusterStatus): string | undefined {
+  return queue?.state === 'ok' && queue.message !== '' ? queue.message : undefined;
+}
+
+/** Returns a text such as `3h ago, next in 20h (0 3 * * *, UTC)`, or undefined if there is no leader. */
+export function backupText(state: BackupState | undefined, nowMs: number): string | undefined {
+  if (state === undefined) return undefined;
+  const { lastMs, nextMs, schedule, timeZone, paused, progress } = state;
+  const last = lastMs === undefined ? 'none' : `${ageText(nowMs - lastMs)} ago`;
+  if (progress !== '') return `${last}, one is running (${progress})`;
+  if (paused) return `${last}, the schedule is paused until baton backups resume`;
+  if (nextMs === undefined) return `${last}, not scheduled`;
+  return `${last}, next in ${ageText(nextMs - nowMs)} (${schedule}, ${timeZone || 'UTC'})`;
+}
+
+export function pausedAlertsText({ pausedReceivers }: ClusterStatus): string | undefined {
+  return pausedReceivers
+    ? `${counted(pausedReceivers, 'receiver')} paused until baton alerts resume`
+    : undefined;
+}
+
+/** Returns the advice for unevenly used workers. That is no problem, so the cluster stays healthy. */
+export function unevenText({ uneven }: Pick<ClusterStatus, 'uneven'>): string | undefined {
+  if (uneven === undefined) return undefined;
+  const commands = uneven.functions.map((name) => `baton restart ${name}`).join(' && ');
+  return `worker ${uneven.emptyWorker} is much emptier than ${uneven.fullWorker}; to move sandboxes there, run ${commands}`;
+}

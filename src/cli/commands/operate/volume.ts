@@ -1,0 +1,196 @@
+/** `baton volume add|list|remove`: directories of this machine that functions may mount (docs/functions/data.md#volumes). */
+import { existsSync } from 'node:fs';
+import { configFile, hostPaths } from '../../../hosting/host/paths.ts';
+import {
+  addVolume,
+  hostSite,
+  localSite,
+  relocateVolumes,
+  removeVolume,
+  type VolumeSite,
+} from '../../../hosting/volumes.ts';
+import { systemClock } from '../../../os/clock.ts';
+import { allowedField } from '../../../config/volumes.ts';
+import { BatonError } from '../../../lib/errors.ts';
+import { isLabel } from '../../../lib/ids.ts';
+import { holdsWithin } from '../../../lib/waiting.ts';
+import type { Context } from '../../context.ts';
+import { collect, usage } from '../../arguments/flags.ts';
+import { givenDirectory, selectTarget } from '../../connection/target.ts';
+import { printable } from '../../terminal/terminal.ts';
+import type { UserCommand } from '../../user-command.ts';
+import { VOLUME_COLUMNS, volumesOf, type Volume } from '../../summary/volumes.ts';
+import { hasCluster, openCluster } from '../../../hosting/local/topology.ts';
+
+const HELP = `
+Run "add" and "remove" on the host that has the directory, or beside a local cluster. The API has no such call, so no token can name a host's path. baton never replicates, moves or deletes the data. After "remove", running sandboxes keep their mounts.
+
+A function with a volume cannot have the keys clone or keepPaused.
+
+Examples:
+  baton volume add uploads --for shop
+  baton volume add media /mnt/disk/media --for shop-
+  baton deploy . --volume uploads:media
+`;
+const ADD_HELP = `
+A new directory is created in /var/lib/baton/volumes, which baton host leave keeps. A local cluster has it in .baton/volumes, so deleting .baton deletes the data.
+
+Functions see the marker file .baton-volume, so give a subdirectory to a program that demands an empty directory. Without jails, any function can open the directory by its path.
+
+In a jail, the function's user becomes the owner of the files, unless it mounts them with :ro. A start checks only the top level, so give the same owner to files that you add deeper. Another user is refused while a sandbox writes there, so change the user with --stop-first.
+
+Jails refuse a volume that has another disk mounted inside it. Under systemd, a worker cannot see /home, /root or /tmp. Without jails, its unit also needs ReadWritePaths= for a directory outside /var/lib/baton.
+
+With Compose, Kubernetes or static files, mount the storage into the worker instead. Avoid the worker's state directory, which is deleted with the worker.
+
+Then add the volume to the worker's configuration, and create its marker once:
+  volumes: { uploads: { path: /mnt/uploads, for: [shop] } }
+  cat /proc/sys/kernel/random/uuid > /mnt/uploads/.baton-volume
+
+To refuse other data at that path, also set the volume's id to the marker's first line.
+`;
+
+const REPORT_WAIT = { everyMs: 200, timeoutMs: 10_000 } as const;
+
+export function addVolumeCommands(program: UserCommand): void {
+  const volume = program
+    .command('volume')
+    .description('offer directories in which functions keep their files')
+    .addHelpText('after', HELP);
+  volume
+    .command('add')
+    .description('offer a directory of this machine, or allow further functions to mount it')
+    .argument('<name>', 'the name by which functions mount it')
+    .argument('[dir]', 'the directory (default: a new one beside baton’s state)')
+    .option(
+      '--for <function>',
+      'a function that may mount it, or a prefix such as shop-; repeatable',
+      collect,
+    )
+    .addHelpText('after', ADD_HELP + HELP)
+    .runs(add);
+  volume
+    .command('list')
+    .alias('ls')
+    .description('list the volumes of all hosts, with their free space')
+    .runs(async (context) => {
+      const empty = 'no volumes; add one with baton volume add NAME --for FUNCTION';
+      context.rows(await context.withClient(volumesOf), VOLUME_COLUMNS, empty);
+    });
+  volume
+    .command('remove')
+    .alias('rm')
+    .description('stop offering a volume of this machine, and keep its data')
+    .argument('<name>', 'the volume')
+    .runs(remove);
+}
+
+function siteOf(context: Context): VolumeSite {
+  const paths = hostPaths(givenDirectory(context.flags));
+  const target = selectTarget(context.flags);
+  if (target.kind === 'local' && hasCluster(context.directory)) {
+    relocateVolumes(context.directory);
+    return localSite(context.directory, openCluster(context.directory).workers);
+  }
+  // A worker host has no context of its own, so its operator may have logged in.
+  const isNamed = (context.flags.server ?? context.flags.context ?? context.flags.dev) !== undefined;
+  if (!isNamed && existsSync(configFile(paths, 'worker'))) return hostSite(paths);
+  context.localCluster();
+  throw new BatonError(
+    'invalid-argument',
+    'volumes are added and removed on their host, not through the API',
+    {
+      hint: 'run this command there as root, without --server or --context; in a container, set the worker’s key volumes',
+    },
+  );
+}
+
+/** The next command then finds the change. The change itself needs no running cluster. */
+async function isReported(
+  context: Context,
+  holds: (volumes: readonly Volume[]) => boolean,
+): Promise<boolean> {
+  return context
+    .withClient((client) =>
+      holdsWithin(
+        systemClock,
+        async () => holds(await volumesOf(client, REPORT_WAIT.timeoutMs)),
+        REPORT_WAIT,
+      ),
+    )
+    .catch(() => false);
+}
+
+async function add(
+  context: Context,
+  name: string,
+  directory: string | undefined,
+  flags: { readonly for?: readonly string[] },
+): Promise<void> {
+  if (!isLabel(name)) throw usage('NAME', 'not a valid name', 'use 1 to 63 characters from a-z, 0-9 and "-"');
+  if (directory === '') throw usage('DIR', 'is empty', 'name a directory, or omit it');
+  const allowed = allowedField.safeParse(flags.for?.flatMap((text) => text.split(','))).data;
+  if (allowed === undefined)
+    throw usage(
+      '--for',
+      flags.for === undefined ? 'missing' : 'neither a function’s name nor a prefix',
+      'name the function that may mount the volume, or a prefix such as shop-',
+    );
+  const { previous, hasFiles, ...added } = addVolume(siteOf(context), name, directory, allowed);
+  let own: Volume | undefined;
+  await isReported(context, (volumes) => {
+    own = volumes.find(
+      (one) =>
+        one.name === name &&
+        one.id === added.id &&
+        one.path === added.path &&
+        one.allowed.join() === added.for.join(),
+    );
+    const hasLeft = !volumes.some(
+      (one) => one.name === name && one.path === previous && one.host === own?.host,
+    );
+    return own !== undefined && hasLeft;
+  });
+  context.value(
+    { name, ...added },
+    () =>
+      `${added.isNew ? 'new' : 'existing'} volume ${name} in ${added.path}, for ${added.for.join(', ')}\n`,
+  );
+  if (hasFiles)
+    context.progress(
+      'a function in a jail becomes the owner of the files that are there, unless it mounts the volume with :ro',
+    );
+  if (previous !== undefined)
+    context.progress(`sandboxes that use ${previous} are replaced; their writes since your copy stay there`);
+  context.progress(printable(await nextStep(context, own, added.isNew)));
+}
+
+/** @param volume undefined: its worker has not reported it */
+async function nextStep(context: Context, volume: Volume | undefined, isNew: boolean): Promise<string> {
+  if (volume === undefined) return 'baton volume list shows it once its worker has reported it';
+  const { name, fault, functions } = volume;
+  if (fault === '' && functions.length === 0)
+    return `mount it with baton deploy --volume ${name}:PATH; baton does not replicate it or back it up`;
+  const { problems } = await context.call('getStatus', { brief: true, quick: true });
+  const lack = problems.find(({ message }) => message.includes(`cannot start: volume ${name} `));
+  if (lack !== undefined) return `warning: ${lack.message}; ${lack.hint}`;
+  if (fault !== '') return `warning: volume ${name} is unavailable: ${fault}`;
+  return isNew
+    ? `warning: ${functions.join(', ')} already mounts ${name}, and now gets this new volume; if its data is on another disk or host, run baton volume remove ${name}`
+    : `it is mounted by ${functions.join(', ')}`;
+}
+
+async function remove(context: Context, name: string): Promise<void> {
+  const { path, id } = removeVolume(siteOf(context), name);
+  const users = new Set<string>();
+  await isReported(context, (volumes) => {
+    const own = volumes.filter((one) => one.name === name && one.path === path && one.id === id);
+    for (const user of own.flatMap(({ functions }) => functions)) users.add(user);
+    return own.length !== 1;
+  });
+  context.value({ name, path }, () => `volume ${name} is no longer offered; its data remains in ${path}\n`);
+  if (users.size > 0)
+    context.progress(
+      `warning: running sandboxes of ${[...users].join(', ')} keep it until they stop, and no new one starts here`,
+    );
+}

@@ -1,0 +1,69 @@
+/**
+ * A function with a writable directory volume runs as one instance, unless its user has chosen otherwise: a
+ * program that rewrites its files would lose the writes of a second one (docs/internals/adr/0078-stop-first.md).
+ *
+ * The leader derives `stopFirst` and `max: 1` at each deployment, and stores them in the revision, so every
+ * process enforces them as it does the user's keys. It marks them in `setKeys` as `!stopFirst` and `!max`.
+ * Documents omit marked keys, so no client sends them back as the user's.
+ */
+import type { FunctionSpec, Revision } from '../function.ts';
+import { FILLED_KEYS, isSet } from './set-keys.ts';
+import { writableMounts } from './volume.ts';
+
+const DERIVED = { stopFirst: '!stopFirst', max: '!max' } as const;
+
+type Numbered = Pick<Revision, 'number' | 'spec'>;
+
+const listOf = ({ sandbox }: FunctionSpec): readonly string[] => sandbox.setKeys?.match(/\S+/g) ?? [];
+
+export const isDerived = (spec: FunctionSpec): boolean => listOf(spec).includes(DERIVED.stopFirst);
+
+/** Returns the volumes for which a specification, as its user declared it, runs as one instance. */
+export function unsharedVolumes({ sandbox, routing, scaling }: FunctionSpec): string[] {
+  const hasChosen = routing.stopFirst !== undefined || scaling.max > 1 || scaling.min > 1;
+  if (hasChosen || routing.web === false) return [];
+  return writableMounts(sandbox).flatMap(({ name, isFile }) => (isFile ? [] : name));
+}
+
+/**
+ * Returns the notice that explains the derived keys to the user, or undefined if the specification gets none.
+ */
+export function oneInstanceNotice(spec: FunctionSpec): string | undefined {
+  const volumes = unsharedVolumes(asDeclared(spec)).join(', ');
+  return volumes === ''
+    ? undefined
+    : `it writes to volume ${volumes}, so it runs one sandbox, which stops before the next one starts; if several may write at once, set stopFirst: false (--set stopFirst=false)`;
+}
+
+export function withDerivedKeys(spec: FunctionSpec): FunctionSpec {
+  if (unsharedVolumes(spec).length === 0) return spec;
+  const derived = spec.scaling.max === 1 ? [DERIVED.stopFirst] : [DERIVED.stopFirst, DERIVED.max];
+  const setKeys = [...FILLED_KEYS.filter((key) => isSet(spec, key)), ...derived].join(' ');
+  return {
+    sandbox: { ...spec.sandbox, setKeys },
+    routing: { ...spec.routing, stopFirst: true },
+    scaling: { ...spec.scaling, max: 1 },
+  };
+}
+
+/** Undoes {@link withDerivedKeys}. */
+export function asDeclared(spec: FunctionSpec): FunctionSpec {
+  if (!isDerived(spec)) return spec;
+  const list = listOf(spec);
+  const { stopFirst: _derived, ...routing } = spec.routing;
+  return {
+    sandbox: { ...spec.sandbox, setKeys: list.filter((key) => !key.startsWith('!')).join(' ') },
+    routing,
+    scaling: list.includes(DERIVED.max) ? { ...spec.scaling, max: 0 } : spec.scaling,
+  };
+}
+
+/**
+ * Whether `stopFirst` keeps sandboxes of these revisions from running together. A derived key yields to a
+ * later revision without the key, whose user has allowed several sandboxes, as for a canary.
+ */
+export function excludeEachOther(one: Numbered, other: Numbered): boolean {
+  const excludes = ({ number, spec }: Numbered, rival: Numbered): boolean =>
+    spec.routing.stopFirst === true && (number >= rival.number || !isDerived(spec));
+  return excludes(one, other) || excludes(other, one);
+}

@@ -1,0 +1,288 @@
+/**
+ * Leaves Node's development dependencies, here also called tools, out of a program's artifact, with and
+ * without a build. package-path.ts calls this before it selects the files.
+ *
+ * A package stays if the server imports or names it, or if another package loads it (used-packages.ts). All
+ * stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot tell
+ * which ones the server loads.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { basename, dirname, join, relative } from 'node:path';
+import { isReadable, listed } from '../../files/file-choice.ts';
+import { factOf } from '../../files/file-facts.ts';
+import { ancestorsOf, contains } from '../../files/left-out.ts';
+import { dataFilesOf, wordsOf } from '../../files/data-files.ts';
+import { codeIn } from '../../files/named-files.ts';
+import { entriesOf, ownFiles } from '../../files/own-files.ts';
+import { membersOf } from '../../files/project-root.ts';
+import {
+  isNodeProgram,
+  isPython,
+  isScript,
+  MAX_SCANNED_BYTES,
+  referencesIn,
+} from '../../files/references.ts';
+import { codeOf, linesOf, statOf } from '../../files/source.ts';
+import { isRun, reachOf } from '../../node/command-words.ts';
+import { findPackage, manifestOf, packageOf } from '../../node/installed-packages.ts';
+import { findModule } from '../../node/manifest.ts';
+import { packageNameIn } from '../../node/package-loads.ts';
+import { sitePackages } from '../../python/editable.ts';
+import { pythonEnvironment } from '../../python/python.ts';
+import { UsedPackages } from './used-packages.ts';
+import { withDependencies } from './native-packages.ts';
+import { installedPackages, productionPackages } from './production-packages.ts';
+import type { WorkCopy } from '../step.ts';
+
+const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
+const TYPESCRIPT = /\.[cm]?tsx?$/;
+/** The packages that compile the sources of pages, whose imports, styles and plugins may need any package. */
+const COMPILERS = new Set(['vite', 'webpack', '@rspack/core', '@parcel/core', 'browserify', 'rollup']);
+/** The packages that do so only if the server's own code imports them. */
+const IMPORTED_COMPILERS = new Set(['next', 'esbuild']);
+const LOADS_DIRECTORY = /autoload|^(?:knex|typeorm|umzug|kysely|@mikro-orm|awilix|require-(?:dir|all))/;
+/** Matches a call that loads a module by a name that is neither a literal nor evidently a path. */
+const COMPUTED =
+  /(?<![\w$.]|function |async )(?:require|import)\((?!\s*(?:\)|\/\*|['"][^'"]*['"]\s*[,)]|`[^`$]*`|['"`][./]|`\$\{[^}]*\}\/|`file:|(?:\w+\.)?(?:join|resolve|pathToFileURL)\(|new URL\(|__dirname|[\w.]*(?:[pP]ath|[fF]ile|[dD]ir|[uU]rl|URL)\w*\b))/;
+/** Matches code that serves all packages, such as `express.static('node_modules')`. */
+const ALL_PACKAGES =
+  /(?:\b(?:static|serveStatic|sirv|serve)\(|\broot:)[^;\n]*['"`/]node_modules\/?['"`]\s*[),}](?!\s*['"`])/;
+/** Matches code such as `express.static(__dirname)`, whose pages may load any package. */
+const WHOLE_DIRECTORY =
+  /\b(?:static|serveStatic|sirv)\(\s*(?:__dirname|import\.meta\.dirname|process\.cwd\(\)|['"]\.\/?['"])\s*[,)]/;
+/** Matches the directories whose scripts are for browsers. */
+const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
+const PYTHON_TOOLS =
+  /^(?:\[dependency-groups\]|\[dev-packages\]|\[tool\.poetry\.(?:dev-|group\.)|dev-dependencies\s*=)/;
+
+export interface PackageChoice {
+  /** Whether a path in the directory is left out. */
+  readonly isLeftOut?: (path: string) => boolean;
+  readonly notices: readonly string[];
+}
+
+export interface PackageUse {
+  /** The start command, the lines of the release command and the processes, and NODE_OPTIONS. */
+  readonly command: readonly string[];
+  /** The values of the function's variables, which may name a package. */
+  readonly values: readonly string[];
+  /** Whether the build has put the development dependencies that the server imports into its output. */
+  readonly isBundled: boolean;
+}
+
+/**
+ * Decides which packages of a directory are left out.
+ * @param copy the work copy, if a build has installed the packages in `directory`
+ */
+export function developmentFiles(
+  directory: string,
+  copy: WorkCopy | undefined,
+  { command, values, isBundled }: PackageUse,
+): PackageChoice {
+  const isCache = (path: string): boolean => CACHE.test(path);
+  const members = membersOf(directory);
+  const tools = [directory, ...members].flatMap((at) =>
+    toolsOf(at).flatMap((name) => findPackage(name, at) ?? []),
+  );
+  if (copy === undefined && (tools.length === 0 || !existsSync(join(directory, 'node_modules'))))
+    return { notices: [] };
+  const { homes, words } = reachOf(directory, command);
+  const keepAll = (why: string): PackageChoice => ({
+    ...(copy && { isLeftOut: isCache }),
+    notices: [`the development dependencies are packaged, because ${why}`],
+  });
+  const run = [...homes, ...members].flatMap((at) => toolsOf(at).filter((name) => isRun(name, at, words)));
+  if (run.length > 0) return keepAll(`a command runs ${listed([...new Set(run)])}`);
+  const code = isBundled ? [] : serverCode(directory, homes, words);
+  const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
+  if (open !== undefined && tools.length > 0)
+    return keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`);
+  const inUse = usedPackages({ directory, homes, words, code, values, tools, isBuilt: copy !== undefined });
+  // After a build script, a server usually imports its compiler only for development.
+  const mayCompile = tools.length > 0 && (copy === undefined || !manifestOf(directory).scripts?.['build']);
+  const loader = inUse.loaderOfAny ?? (mayCompile ? compilerOf(inUse.directories, code, words) : undefined);
+  if (loader !== undefined) return keepAll(`baton cannot tell which packages ${loader} loads`);
+  // Without a build, no package manager was asked. A package that no tool needs is then for production.
+  const ofTools = copy === undefined ? withDependencies(tools) : undefined;
+  const production = copy
+    ? productionPackages(copy)
+    : [
+        ...members,
+        ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
+      ];
+  // The dependencies of these are followed too, because the package manager knows neither the variants for
+  // the workers, nor the packages that the build has added.
+  inUse.addInstalled([...production, ...homes]);
+  const needed = new Set([...inUse.directories].flatMap(ancestorsOf));
+  const isLeftOut = (path: string): boolean => {
+    if (isCache(path)) return true;
+    const isPackage = packageOf(path)?.directory === path && !/^[.@]/.test(basename(path));
+    if (!isPackage) return false;
+    const target = statOf(path) === undefined ? path : realpathSync(path);
+    const isMember = packageOf(target) === undefined && contains(directory, target);
+    return !isMember && !needed.has(target) && (ofTools?.has(target) ?? true);
+  };
+  return { isLeftOut, notices: [] };
+}
+
+interface Program {
+  readonly directory: string;
+  readonly homes: readonly string[];
+  readonly words: ReadonlySet<string>;
+  readonly code: readonly string[];
+  readonly values: readonly string[];
+  readonly tools: readonly string[];
+  readonly isBuilt: boolean;
+}
+
+/**
+ * Collects the packages that the code, its data files, the commands and the variables use, with all that
+ * those load.
+ */
+function usedPackages({ directory, homes, words, code, values, tools, isBuilt }: Program): UsedPackages {
+  const found = (names: readonly string[], from: readonly string[]): readonly string[] =>
+    names.flatMap((name) => from.flatMap((at) => findPackage(name, at) ?? []));
+  const usedBy = (file: string): readonly string[] => {
+    const home = homes.findLast((at) => contains(at, file)) ?? directory;
+    return found(namesIn(file, home), [home, dirname(file)]);
+  };
+  const own = ownFiles(directory).files.map((path) => ({ path, content: path }));
+  const modules = code.map((path) => ({ path, content: path }));
+  const data = [
+    ...dataFilesOf(own, modules, homes, words).map(({ path }) => path),
+    ...own.flatMap(({ path }) => (/\/\.env(?:\.production)?$/.test(path) && isReadable(path) ? path : [])),
+  ];
+  const run = homes.flatMap((at) =>
+    Object.keys(manifestOf(at).dependencies ?? {}).filter((name) => isRun(name, at, words)),
+  );
+  const named = homes.flatMap(toolsOf).filter((name) => values.some((one) => packageNameIn(one) === name));
+  // ts-node checks the types before it runs a module.
+  const hasTypes = [...words].some((word) => /^ts-node\b/.test(word));
+  const imports = code.flatMap((file) => (isPython(file) ? [] : referencesIn(file, true).imports));
+  const inUse = new UsedPackages({ isBuilt, homes, tools, usedBy });
+  inUse.addUsed(
+    [
+      ...[...code, ...data].flatMap(usedBy),
+      ...found([...run, ...named], homes),
+      ...tools.filter((path) => hasTypes && path.includes('/node_modules/@types/')),
+    ],
+    [
+      ...[...words].map((word) => basename(word)),
+      // The pages of a framework import its parts, such as next/link, which read no configuration.
+      ...imports.filter((name) => name === packageNameIn(name)),
+    ],
+  );
+  return inUse;
+}
+
+function toolsOf(home: string): readonly string[] {
+  return Object.keys(manifestOf(home).devDependencies ?? {});
+}
+
+function compilerOf(
+  used: ReadonlySet<string>,
+  code: readonly string[],
+  words: ReadonlySet<string>,
+): string | undefined {
+  const names = new Set([...used].flatMap((path) => packageOf(path)?.name ?? []));
+  const imports = code.flatMap((file) => referencesIn(file).imports);
+  // `next start` only serves the output of a build.
+  if (words.has('next') && (words.has('dev') || words.has('build'))) imports.push('next');
+  return [...names].find(
+    (name) => COMPILERS.has(name) || (IMPORTED_COMPILERS.has(name) && imports.includes(name)),
+  );
+}
+
+/**
+ * Returns a notice for the development dependencies that only their own tool can tell from other packages:
+ * those of a Python environment, and of Yarn's Plug'n'Play.
+ */
+export function inseparableNotices(directory: string): readonly string[] {
+  const notice = (place: string): string =>
+    `any development dependencies in ${place} are packaged, because baton cannot tell them from the others`;
+  const environment = pythonEnvironment(directory);
+  if (environment !== undefined && sitePackages(join(directory, environment)).length > 0) {
+    const lines = ['pyproject.toml', 'Pipfile'].flatMap((name) => linesOf(join(directory, name)));
+    const hasTools =
+      lines.some((line) => PYTHON_TOOLS.test(line)) ||
+      entriesOf(directory).some(({ name }) => /^requirements[._-](?:dev|test)|^dev-requirements/.test(name));
+    if (hasTools) return [`${notice(environment)}; --build leaves them out`];
+  }
+  const isZipped = existsSync(join(directory, '.pnp.cjs')) && existsSync(join(directory, '.yarn/cache'));
+  return isZipped && manifestOf(directory).devDependencies !== undefined ? [notice('.yarn/cache')] : [];
+}
+
+/**
+ * Returns the modules that the server may run. Tests, the configuration of tools and TypeScript count only if
+ * a command or another module loads them.
+ */
+function serverCode(
+  directory: string,
+  homes: readonly string[],
+  words: ReadonlySet<string>,
+): readonly string[] {
+  const started = homes.flatMap((at) =>
+    [...words]
+      .map((word) => join(at, word))
+      .filter((file) => statOf(file)?.isFile() === true && isReadable(file))
+      .filter((file) => isScript(file) || isNodeProgram(file)),
+  );
+  const own = codeIn(directory).filter((file) => !/\.config\.\w+$/.test(file));
+  const files = new Set([
+    ...own.filter((file) => !TYPESCRIPT.test(file)),
+    ...started.filter((file) => !relative(directory, file).includes('node_modules/')),
+  ]);
+  let hasAlias = false;
+  for (const file of files)
+    for (const name of isPython(file) ? [] : referencesIn(file, true).imports) {
+      const isTyped = TYPESCRIPT.test(file);
+      // An alias of tsconfig.json may lead to any module, and so may a library that loads a directory.
+      if (isTyped && !hasAlias && (isAlias(name, file) || LOADS_DIRECTORY.test(name))) {
+        hasAlias = true;
+        for (const one of own) files.add(one);
+      }
+      const path = join(dirname(file), name);
+      if (!name.startsWith('.') || files.has(path) || name.includes('node_modules/')) continue;
+      // TypeScript names a module by the extension that it has after compilation.
+      const found = findModule(path) ?? (isTyped ? findModule(path.replace(/js(x?)$/, 'ts$1')) : undefined);
+      if (found !== undefined && (isTyped || !TYPESCRIPT.test(found) || found === path)) files.add(found);
+    }
+  return [...files];
+}
+
+function isAlias(name: string, importer: string): boolean {
+  if (name.startsWith('.') || isBuiltin(name)) return false;
+  return findPackage(packageNameIn(name) ?? name, dirname(importer)) === undefined;
+}
+
+function mayLoadAny(file: string): boolean {
+  if (isScript(file) && (statOf(file)?.size ?? 0) > MAX_SCANNED_BYTES) return true;
+  return factOf('loads any package', file, () => {
+    const code = codeOf(file);
+    return isPython(file)
+      ? /node_modules|['"]np[mx]\b/.test(code)
+      : [COMPUTED, ALL_PACKAGES, WHOLE_DIRECTORY].some((pattern) => pattern.test(code));
+  });
+}
+
+/**
+ * Returns the packages that a module imports, and the tools that it names, for example as a view engine or a
+ * child process.
+ */
+function namesIn(file: string, home: string): readonly string[] {
+  // A manifest is skipped: a server may import it, but it names all packages.
+  if (isPython(file) || /^package(?:-lock)?\.json$/.test(basename(file))) return [];
+  const { imports, resolved, texts: literals } = referencesIn(file, true);
+  const texts = isScript(file) ? literals : [...literals, ...wordsOf(file)];
+  // The texts in next.config.js name loaders, which only its build needs.
+  const tools = basename(file).startsWith('next.config.') ? [] : toolsOf(home);
+  const nameOf = (text: string): string | readonly string[] => packageNameIn(text) ?? [];
+  const names = new Set(texts.flatMap(nameOf));
+  const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));
+  const words = new Set(spawns ? texts.flatMap((text) => text.split(/\s+/)) : []);
+  const named = tools.filter((name) => names.has(name) || (spawns && isRun(name, home, words)));
+  return [
+    ...new Set([...[...imports, ...resolved].filter((name) => !isBuiltin(name)).flatMap(nameOf), ...named]),
+  ];
+}

@@ -1,0 +1,130 @@
+/**
+ * Has the build step that collects the static files of a Django project. Django leaves those to a web server
+ * (https://docs.djangoproject.com/en/stable/howto/static-files/deployment/), and a sandbox has none in front
+ * of the application. So collect_static.py runs `collectstatic`, and may write a WSGI module that serves the
+ * files too. It also reports the settings about hosts, for host-warnings.ts.
+ */
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { ownFiles } from '../../files/own-files.ts';
+import { GUNICORN } from '../../python/gunicorn.ts';
+import { scriptSource } from '../../python/scripts.ts';
+import type { CollectStaticStep, Step, Steps, WorkCopy } from '../step.ts';
+
+const SERVER = 'baton_wsgi';
+/**
+ * The file in which Django lists the hashed names of static files
+ * (https://docs.djangoproject.com/en/stable/ref/contrib/staticfiles/#manifeststaticfilesstorage).
+ */
+const MANIFEST = 'staticfiles.json';
+const HOSTS_FILE = 'hosts.json';
+
+/** The settings by which Django accepts the host and the origin of a request. */
+export interface HostSettings {
+  readonly allowedHosts: readonly string[];
+  readonly trustedOrigins: readonly string[];
+  readonly hasProxyHeader: boolean;
+}
+
+const HINT =
+  'the settings must load on this machine; set a missing variable with --env or baton secret set, or skip this step with --build-command true';
+/**
+ * The values that stand in for secrets, by a pattern of the secret's name. Settings can parse them, and none
+ * leads to a service.
+ */
+const PLACEHOLDERS: readonly (readonly [name: RegExp, value: string])[] = [
+  [/(?:DATABASE|DB|POSTGRES|MYSQL)\w*_UR[LI]$/, 'sqlite://:memory:'],
+  [/(?:REDIS|CACHE|BROKER)\w*_UR[LI]$/, 'redis://placeholder.invalid'],
+  [/(?:MAIL|SMTP)\w*_UR[LI]$/, 'smtp://placeholder.invalid'],
+  [/_UR[LI]$/, 'https://placeholder.invalid'],
+  [/DSN$/, ''],
+  [/(?:PORT|_ID|DEBUG)$/, '0'],
+];
+/** The value for any other secret. It is 32 bytes in base 64, which is also a valid key for Fernet. */
+const USUAL_PLACEHOLDER = 'placeholder-for-the-build-00000000000000000=';
+
+/**
+ * Creates the step.
+ * @param secrets the names of the function's secrets that the build does not get
+ */
+export function collectStaticStep(secrets: readonly string[]): Step {
+  return { action: 'collect-static', shown: 'python manage.py collectstatic', secrets };
+}
+
+/**
+ * Runs the step. A project may commit its collected files, and not the output of the bundler that they came
+ * from. collectstatic then writes a manifest without them, and each page that names one fails. So the earlier
+ * entries whose files exist are restored in the manifest.
+ */
+export async function collectStatic(step: CollectStaticStep, copy: WorkCopy): Promise<void> {
+  const files = ownFiles(copy.directory).files.filter((file) => basename(file) === MANIFEST);
+  const earlier = files.map((file) => ({ file, paths: manifestIn(file).paths ?? {} }));
+  await collect(step, copy);
+  for (const { file, paths } of earlier) {
+    const manifest = manifestIn(file);
+    const lost = Object.entries(paths).filter(
+      ([name, hashed]) =>
+        manifest.paths?.[name] === undefined && existsSync(join(dirname(file), String(hashed))),
+    );
+    if (lost.length > 0 && manifest.paths !== undefined)
+      writeFileSync(
+        file,
+        JSON.stringify({ ...manifest, paths: { ...Object.fromEntries(lost), ...manifest.paths } }),
+      );
+  }
+}
+
+function manifestIn(file: string): { readonly paths?: Readonly<Record<string, unknown>> } {
+  try {
+    return Object(JSON.parse(readFileSync(file, 'utf8'))) as object;
+  } catch {
+    return {};
+  }
+}
+
+/**
+ * Runs collectstatic, first without the secrets, and then with placeholders for them. Those are only the
+ * second attempt, because settings may select a remote storage if a secret is set.
+ */
+async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
+  const command = [
+    '.venv/bin/python',
+    'manage.py',
+    'shell',
+    '-c',
+    'import os; exec(os.environ["COLLECT"], {})',
+  ];
+  const env = {
+    COLLECT: scriptSource('collect_static.py'),
+    HOSTS_FILE: join(copy.scratch, HOSTS_FILE),
+    SERVER_FILE: `${SERVER}.py`,
+    // Python may write bytecode here, because that of the packages speeds up the next build.
+    PYTHONDONTWRITEBYTECODE: '',
+  };
+  try {
+    await copy.run(command, { shown, env, hint: HINT });
+  } catch (error) {
+    if (secrets.length === 0) throw error;
+    copy.notify(`running it again, with placeholders for the secrets ${secrets.join(', ')}`);
+    const placeholders = secrets.map(
+      (name) =>
+        [name, PLACEHOLDERS.find(([pattern]) => pattern.test(name))?.[1] ?? USUAL_PLACEHOLDER] as const,
+    );
+    await copy.run(command, { shown, env: { ...Object.fromEntries(placeholders), ...env }, hint: HINT });
+    // The allowed hosts may come from a secret, so they are not known.
+    if (secrets.some((name) => /HOSTS|ORIGINS/.test(name))) rmSync(env.HOSTS_FILE);
+  }
+}
+
+/** Returns the project's settings about hosts, or undefined unless these steps have read them. */
+export function hostSettingsOf({ build }: Steps, copy: WorkCopy): HostSettings | undefined {
+  const file = join(copy.scratch, HOSTS_FILE);
+  if (!build.some(({ action }) => action === 'collect-static') || !existsSync(file)) return undefined;
+  return JSON.parse(readFileSync(file, 'utf8')) as HostSettings;
+}
+
+/** Returns the command that starts the module which the step has written, or undefined if there is none. */
+export function djangoCommand(directory: string): readonly string[] | undefined {
+  if (!existsSync(join(directory, `${SERVER}.py`))) return undefined;
+  return ['sh', '-c', `exec .venv/bin/python ${GUNICORN} ${SERVER}`];
+}

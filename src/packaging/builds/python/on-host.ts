@@ -1,0 +1,126 @@
+/**
+ * Decides whether a Python project without an environment runs with the packages of this machine's `python3`.
+ * steps.ts then plans no installation, unless their versions or their platform do not fit
+ * (installed.ts).
+ */
+import { spawnSync } from 'node:child_process';
+import { basename, relative } from 'node:path';
+import { isOnPath } from '../../../os/machine.ts';
+import type { Project } from '../../kinds/project.ts';
+import { contains } from '../../files/left-out.ts';
+import { ownFiles } from '../../files/own-files.ts';
+import { isForDevelopment, isPython } from '../../files/references.ts';
+import { PythonModules } from '../../python/probe.ts';
+import { scriptSource } from '../../python/scripts.ts';
+import { namesOf, type Requirements } from './requirements.ts';
+import { programsIn } from '../../programs/shell-line.ts';
+
+/**
+ * The files that are parsed at once. A fresh clone lacks a module in its first files, so the others need not
+ * be parsed.
+ */
+const FILES_PER_PROBE = 50;
+
+type Missing = readonly [packages: readonly string[], lacksModule: boolean];
+type Imports = 'imports' | 'requiredImports';
+
+/**
+ * Whether this machine has the packages that the project needs. A listed package that is missing does not
+ * count if neither the code nor the command names it, such as a test runner.
+ * @param line the start command, without a server that has a fallback
+ * @param counted which imports must be there
+ */
+export function runsOnHost(
+  project: Project,
+  requirements: Requirements,
+  line: string,
+  counted: Imports = 'imports',
+): boolean {
+  const { directory } = project;
+  const listed = requirements.listed.filter(({ isConditional }) => !isConditional);
+  const names = namesOf({ ...requirements, listed });
+  // Django imports packages by their names in its settings, so its code need not be parsed.
+  if (project.has('manage.py') && lacksDjangoPackage(directory, names)) return false;
+  const missing = missingOnHost(directory, names, requirements.locals, counted);
+  if (missing === undefined) return false;
+  const { packages, lacksImport } = missing;
+  if (lacksImport)
+    return packages.length === 0 && listed.every(({ name, path }) => name !== '' && path === undefined);
+  const calls = programsIn(line.toLowerCase());
+  const words = new Set(calls.flatMap((call) => call.words).flatMap((word) => [word, ...word.split(/\W+/)]));
+  const [program = 'python'] = calls[0]?.words ?? [];
+  // A shell script or an unknown program may start any of the missing packages.
+  const isOpaque =
+    [...words].some((word) => word.endsWith('.sh')) ||
+    (!program.includes('/') && !program.includes('.') && !program.startsWith('python') && !isOnPath(program));
+  return !packages.some((name) => isOpaque || words.has(name));
+}
+
+function lacksDjangoPackage(directory: string, names: readonly string[]): boolean {
+  // Python finds a module much faster than a package.
+  if (names.includes('django') && lookUp(directory, [], ['django'])?.[1] === true) return true;
+  return lookUp(directory, names, [])?.[0].some((name) => name !== 'gunicorn') === true;
+}
+
+/**
+ * Returns the listed packages that this machine lacks, and whether an import is missing. A file that cannot
+ * be parsed counts as a missing import. The result is undefined if this machine has no Python.
+ */
+function missingOnHost(
+  directory: string,
+  listed: readonly string[],
+  locals: readonly string[],
+  counted: Imports,
+): { packages: readonly string[]; lacksImport: boolean } | undefined {
+  const [files, ownNames] = ownCode(directory, locals);
+  const own = new Set([...ownNames, '', '__main__']);
+  for (let at = 0; ; at += FILES_PER_PROBE) {
+    const some = files.slice(at, at + FILES_PER_PROBE).map((file) => relative(directory, file));
+    const probed = new PythonModules(directory, some);
+    const modules = some.map((file) => probed.get(file));
+    const names = modules.flatMap((one) => one?.[counted] ?? []).map((name) => name.replace(/\..*/, ''));
+    const missing = lookUp(
+      directory,
+      listed,
+      names.filter((name) => !own.has(name)),
+    );
+    if (missing === undefined) return undefined;
+    const [packages, lacksModule] = missing;
+    const lacksImport = lacksModule || modules.includes(undefined);
+    if (lacksImport || at + FILES_PER_PROBE >= files.length) return { packages, lacksImport };
+  }
+}
+
+/** Asks this machine's Python for packages and modules. Returns undefined if there is no Python. */
+function lookUp(
+  directory: string,
+  packages: readonly string[],
+  modules: readonly string[],
+): Missing | undefined {
+  const { status, stdout } = spawnSync('python3', ['-c', scriptSource('missing.py'), directory], {
+    // Python does not run in the project, where a version manager would follow .python-version.
+    cwd: '/',
+    input: JSON.stringify([packages, modules]),
+    encoding: 'utf8',
+  });
+  return status === 0 ? (JSON.parse(stdout) as Missing) : undefined;
+}
+
+/**
+ * Returns the project's Python files without its tests, and the names by which its own modules may be
+ * imported.
+ * @param locals the packages that are imported only after their installation
+ */
+function ownCode(
+  directory: string,
+  locals: readonly string[],
+): readonly [files: readonly string[], names: readonly string[]] {
+  const { files, directories } = ownFiles(directory);
+  const inner = locals.filter((path) => !contains(path, directory));
+  const code = files.filter((file) => isPython(file) && !inner.some((path) => contains(path, file)));
+  const packages = directories.filter((path) => code.some((file) => file.startsWith(`${path}/`)));
+  const names = [...code, ...packages.slice(1)].map((path) => basename(path, '.py'));
+  const isRun = (file: string): boolean =>
+    !isForDevelopment(relative(directory, file)) && !/\/(?:conftest|setup|tests)\.py$/.test(file);
+  return [code.filter(isRun), names];
+}

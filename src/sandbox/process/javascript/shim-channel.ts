@@ -1,0 +1,76 @@
+/**
+ * The worker's end of the channel to a shim (../../../runtime/protocol.ts), or to a Python program that has
+ * hooks.
+ */
+import { Socket } from 'node:net';
+import { eachLine } from '../../../runtime/lines.ts';
+import type { BeginClone } from '../../../runtime/protocol-clones.ts';
+import { CHANNEL, decodeFromShim, encodeMessage } from '../../../runtime/protocol.ts';
+import type { Activity, FromShim, HookName, ToShim } from '../../../runtime/protocol.ts';
+import type { SandboxProcess } from '../place.ts';
+
+type Answer = Exclude<FromShim, { kind: 'booted' | 'activity' }>;
+
+/** If descriptors ran out there are no pipes, despite the types; an `error` event follows. */
+export function channelOf(child: SandboxProcess): Socket | undefined {
+  const channel = (child.stdio as SandboxProcess['stdio'] | undefined)?.[CHANNEL];
+  return channel instanceof Socket ? channel : undefined;
+}
+
+export class Shim {
+  /** Rejects if the process ends first. */
+  readonly booted: Promise<void>;
+  /** The answer to the start; it stays pending if the process ends first, which its owner notices. */
+  readonly answered: Promise<Answer>;
+  /** Of a Python program, once it listens. */
+  hasHooks = false;
+  readonly #replies: Socket | undefined;
+  readonly #commands: Socket | undefined;
+  #boot: () => void = () => undefined;
+  #answer: (answer: Answer) => void = () => undefined;
+  #onActivity: ((activity: Activity) => void) | undefined;
+  /** Reads the channel's lines. It listens only while a response is due. */
+  readonly #reader: ((chunk: Buffer) => void) | undefined;
+
+  /** @param replies undefined: the worker ran out of descriptors, and the process reports an error */
+  constructor(child: SandboxProcess, replies: Socket | undefined, commands: Socket | undefined = replies) {
+    this.#replies = replies;
+    this.#commands = commands;
+    this.booted = new Promise((resolve, reject) => {
+      this.#boot = resolve;
+      child.once('exit', (code: number | null, signal: string | null) =>
+        reject(new Error(`the runtime process exited: ${signal ?? `exit ${code ?? '?'}`}`)),
+      );
+      child.once('error', reject);
+    });
+    this.booted.catch(() => undefined);
+    this.answered = new Promise((resolve) => (this.#answer = resolve));
+    if (replies !== undefined) eachLine(replies, (line) => this.#receive(line));
+    this.#reader = replies?.listeners('data')[0] as ((chunk: Buffer) => void) | undefined;
+    replies?.on('error', () => undefined);
+    child.once('exit', () => replies?.destroy());
+  }
+
+  #receive(line: string): void {
+    const message = decodeFromShim(line);
+    if (message === undefined) return;
+    if (message.kind === 'booted') return this.#boot();
+    if (message.kind === 'ready') this.hasHooks = message.hasHooks === true;
+    if (message.kind === 'activity') this.#onActivity?.(message);
+    else this.#answer(message);
+    // The function can write to this pipe too, and must not harm the worker. Its further output is not read.
+    this.#replies?.removeAllListeners('data').pause();
+  }
+
+  /** Stays pending if the process hangs or ends. @param hook runs first */
+  inspect(hook?: HookName): Promise<Activity> {
+    if (this.#reader !== undefined)
+      this.#replies?.removeAllListeners('data').on('data', this.#reader).resume();
+    this.send({ kind: 'inspect', ...(hook && { hook }) });
+    return new Promise((resolve) => (this.#onActivity = resolve));
+  }
+
+  send(message: ToShim | BeginClone): void {
+    this.#commands?.write(encodeMessage(message));
+  }
+}
