@@ -14,6 +14,10 @@ import type { DevSandboxes } from './cluster.ts';
 import { MAX_GRACE_MS } from './dev-tasks.ts';
 import { steadyAddress } from './steady-address.ts';
 
+/** The longest that a function can choose, and the usual timeout. */
+const MAX_TIMEOUT_MS = 3_600_000;
+const UNUSED_GRACE_MS = 60_000;
+
 interface Sandbox {
   readonly request: StartRequest;
   /** It starts again after its exit, and the worker learns of neither. */
@@ -72,7 +76,8 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
 
   override drain(id: SandboxId, graceMs: number, isInUse?: boolean): void {
     this.#noteStop(id);
-    super.drain(id, graceMs, isInUse);
+    // Under --inspect, the grace is as long as a paused request may take. An unused server must not stay that long.
+    super.drain(id, isInUse !== true && graceMs > MAX_TIMEOUT_MS ? UNUSED_GRACE_MS : graceMs, isInUse);
   }
 
   override kill(id: SandboxId): void {
