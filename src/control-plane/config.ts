@@ -63,7 +63,10 @@ export interface ControlPlaneConfig {
   readonly leaseMs: number;
   /** Whether the whole cluster starts and ends with this process, as under `baton dev`. */
   readonly isTemporary?: true;
-  /** Replaces the `timeoutMs` of every function, because a debugger may pause a request for longer than that key allows. */
+  /**
+   * Replaces the `timeoutMs` of every function, because a debugger may pause a request for longer than that
+   * key allows.
+   */
   readonly requestTimeoutMs?: number | undefined;
   readonly workerHeartbeatMs: number;
   /** The placement strategy of functions that choose none. */

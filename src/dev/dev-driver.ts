@@ -76,7 +76,8 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
 
   override drain(id: SandboxId, graceMs: number, isInUse?: boolean): void {
     this.#noteStop(id);
-    // Under --inspect, the grace is as long as a paused request may take. An unused server must not stay that long.
+    // Under --inspect, the grace is as long as a paused request may take. An unused server must not stay that
+    // long.
     super.drain(id, isInUse !== true && graceMs > MAX_TIMEOUT_MS ? UNUSED_GRACE_MS : graceMs, isInUse);
   }
 

@@ -1,4 +1,6 @@
-/** The cluster of `baton dev` starts empty, so each function with `access: key` gets one key for the session. */
+/**
+ * The cluster of `baton dev` starts empty, so each function with `access: key` gets one key for the session.
+ */
 import type { ApiClient } from '../api/client/client.ts';
 import { newKeySecret } from '../api/resources/credentials/key-secret.ts';
 import type { Terminal } from '../cli/terminal/terminal.ts';

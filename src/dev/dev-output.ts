@@ -73,7 +73,9 @@ export class Problem {
   }
 }
 
-/** A work copy has the layout of its project, so the rest of a path in it is the path from the project's root. */
+/**
+ * A work copy has the layout of its project, so the rest of a path in it is the path from the project's root.
+ */
 export function withoutWorkCopy(text: string): string {
   return text.includes('/copy/') ? text.replaceAll(IN_WORK_COPY, '') : text;
 }

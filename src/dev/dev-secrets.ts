@@ -1,4 +1,6 @@
-/** Under `baton dev`, the secrets that a function lists come from its variables, above all from `.env.local`. */
+/**
+ * Under `baton dev`, the secrets that a function lists come from its variables, above all from `.env.local`.
+ */
 import type { ApiClient } from '../api/client/client.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { keysAtDeployment, listedSecrets } from '../cli/deploy/project/required-secrets.ts';
@@ -40,7 +42,10 @@ export function withSecrets(
   };
 }
 
-/** Stages the secrets, so that the next deployment tries them. @throws BatonError `not-found` if a listed one has no value */
+/**
+ * Stages the secrets, so that the next deployment tries them. @throws BatonError `not-found` if a listed one
+ * has no value
+ */
 export async function stageSecrets(
   client: ApiClient,
   { document, secrets, localFile }: DevFunction,

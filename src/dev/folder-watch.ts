@@ -1,4 +1,7 @@
-/** Watches folders instead of files, because editors replace files. Node's recursive watch would visit every installed package. */
+/**
+ * Watches folders instead of files, because editors replace files. Node's recursive watch would visit every
+ * installed package.
+ */
 import { lstatSync, watch, type FSWatcher, type Stats } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { systemClock } from '../os/clock.ts';
@@ -47,7 +50,8 @@ export class FolderWatch {
 
   /**
    * Replaces the folders of one owner. A folder that does not exist is watched once its parent reports it.
-   * @param sinceMs when the owner began to read them. In a folder that was not watched, later changes are reported too
+   * @param sinceMs when the owner began to read them. In a folder that was not watched, later changes are
+   *   reported too
    */
   follow(owner: string, folders: ReadonlySet<string>, sinceMs: number): void {
     for (const path of this.#byOwner.get(owner) ?? []) {

@@ -21,7 +21,8 @@ export interface Packaging {
 }
 
 /**
- * @param copy a function with volumes has several work copies, because none is built while it has links to them
+ * @param copy a function with volumes has several work copies, because none is built while it has links to
+ *   them
  * @param onLine called for each line that a build prints
  */
 export async function packageLocally(

@@ -1,4 +1,7 @@
-/** Recognizes a file that receives the output of `baton dev`, as with `2>&1 | tee lines.txt`. Reacting to it would never end. */
+/**
+ * Recognizes a file that receives the output of `baton dev`, as with `2>&1 | tee lines.txt`. Reacting to it
+ * would never end.
+ */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import type { Terminal } from '../cli/terminal/terminal.ts';
 import { isCode } from './watched-files.ts';

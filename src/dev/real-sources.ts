@@ -1,4 +1,7 @@
-/** A built server runs in its work copy. For a debugger, this makes the files there name the project's own sources. */
+/**
+ * A built server runs in its work copy. For a debugger, this makes the files there name the project's own
+ * sources.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';

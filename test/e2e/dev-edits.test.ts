@@ -1,5 +1,5 @@
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { playEdits } from './dev-edits.ts';
 
 it('after each random edit, baton dev serves as a fresh start would, or keeps the last good version', () =>
-  playEdits(1, 12));
+  expect(playEdits(1, 12)).resolves.toBeUndefined());

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { DevProcess } from './dev-process.ts';
-import { http, until } from './harness.ts';
+import { http } from './harness.ts';
 
 const PROJECT = `functions:
   - name: web
@@ -84,5 +84,5 @@ it('is reached with --dev, whichever cluster the variables select', async () => 
 
 it('stops a function that has left the project', async () => {
   folder.write({ 'baton.yaml': 'path: nightly.js' });
-  await until('404', async () => (await http(web)).status === 404);
+  await expect.poll(async () => (await http(web)).status).toBe(404);
 });

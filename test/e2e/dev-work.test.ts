@@ -28,7 +28,9 @@ let running: Promise<void>;
 const serves = (path: string, text: string): Promise<unknown> =>
   until(text, async () => (await http(`${cluster.url}/function/${path}`)).body === text, 60_000);
 
-/** @returns the functions that were packaged until the check passed, and then until `a` had shown a later save */
+/**
+ * @returns the functions that were packaged until the check passed, and then until `a` had shown a later save
+ */
 async function updatedBy(file: string, text: string, check: () => Promise<unknown>): Promise<string[]> {
   updates.mockClear();
   writeFileSync(folder.at(file), text);

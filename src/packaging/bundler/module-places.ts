@@ -66,7 +66,10 @@ export class ModulePlaces {
     return [...this.#inputs].map((input) => resolve(this.#directory, input));
   }
 
-  /** @param pathOf gives the absolute path that the map has for a file; undefined: it has the same names on any machine */
+  /**
+   * @param pathOf gives the absolute path that the map has for a file; undefined: it has the same names on
+   * any machine
+   */
   sourceMap(pathOf?: (file: string) => string): string {
     if (pathOf === undefined) return portableMap(this.#map);
     const { sources, ...rest } = JSON.parse(this.#map) as { sources: string[] };

@@ -20,7 +20,10 @@ async function next(waitMs = PATIENCE_MS): Promise<readonly string[]> {
 
 const write = (path: string): void => writeFileSync(folder.at(path), String(Math.random()));
 
-/** On macOS, a new watch may report earlier writes, and miss the first later ones (nodejs/node issues 54450 and 52601). */
+/**
+ * On macOS, a new watch may report earlier writes, and miss the first later ones (nodejs/node issues 54450
+ * and 52601).
+ */
 async function follow(...folders: readonly string[]): Promise<void> {
   watch.follow('api', new Set(folders.map((path) => resolve(folder.path, path))), Infinity);
   do write(PROBE);
