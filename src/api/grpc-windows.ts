@@ -4,7 +4,8 @@
  *
  * A stream's window is fixed, and bounds its memory. The connection's window widens with the highest measured
  * rate, and never narrows: a keepalive ping or its reply queues behind the data, and would time out on a slow
- * link if that link held more than about a second of it.
+ * link if that link held more than about a second of it. A link may also slow down later, or deliver a burst
+ * after a lost packet, so a client takes any data as the reply to its ping.
  */
 import type { ClientHttp2Session, Http2Server, Http2Session } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
@@ -49,8 +50,39 @@ function widenClient(session: ClientHttp2Session): void {
   if (session.destroyed) return;
   session.settings(SETTINGS);
   const onData = widening(session);
+  const onSignOfLife = sparingPings(session);
   const request = session.request.bind(session);
-  session.request = (...given) => request(...given).on('data', onData);
+  session.request = (...given) =>
+    request(...given)
+      .on('data', onData)
+      .on('data', onSignOfLife);
+}
+
+type PingCallback = (error: Error | null) => void;
+
+/**
+ * Lets a sign of life end the wait of grpc-js for the reply to a ping. No second ping is sent while a reply is
+ * under way, because Node fails the eleventh.
+ * @returns the listener for signs of life
+ */
+function sparingPings(session: ClientHttp2Session): () => void {
+  const ping = session.ping.bind(session);
+  let waiting: PingCallback | undefined;
+  let isUnderWay = false;
+  const endWait: PingCallback = (error) => {
+    const callback = waiting;
+    waiting = undefined;
+    callback?.(error);
+  };
+  Reflect.set(session, 'ping', (callback: PingCallback): boolean => {
+    waiting = callback;
+    isUnderWay ||= ping((error) => {
+      isUnderWay = false;
+      endWait(error);
+    });
+    return isUnderWay;
+  });
+  return () => endWait(null);
 }
 
 /** @returns the listener for the data of the session's streams */
