@@ -33,6 +33,7 @@ import {
 } from './rollouts/rollout.ts';
 import { adoptTrial } from './rollouts/trials.ts';
 import { scaleOf } from './sandboxes/counts.ts';
+import { isStalled } from './sandboxes/stalled.ts';
 import { withdraw } from './sandboxes/withdrawal.ts';
 import { forgetDiscarded } from './sandboxes/written.ts';
 import { evaluate } from './scaling/evaluate.ts';
@@ -117,7 +118,9 @@ function resume(s: LeaderState, record: FunctionRecord | undefined): void {
   if (record === undefined) return;
   if (record.routes.some(({ revision }) => (s.revisions.get(revision)?.rolloutFloor ?? 0) > 0)) {
     // This leader has begun the rollout. A revision that gained traffic by an earlier change may have lost
-    // its sandboxes since, and data planes wait for it too, so it gets one.
+    // its sandboxes since, and data planes wait for it too, so it gets one. While the rollout is stalled,
+    // that would not end their wait, and would only keep an idle sandbox running.
+    if (isStalled(s, record)) return;
     for (const { revision } of record.routes) {
       const node = s.revisions.get(revision);
       if (node?.rolloutFloor === 0 && scaleOf(s, node).ready === 0) takeOver(s, node, 1);
