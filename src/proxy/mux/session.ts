@@ -1,7 +1,7 @@
 /**
  * One end of the multiplexed connection between a data plane and a worker, which carries many connections to
  * sandboxes as streams (ADR 56). The data plane opens the streams (entry-connection.ts), and the worker
- * accepts them (tls-listener/entry.ts). stream.ts has the rules MX1 to MX4.
+ * accepts them (tls-listener/entry.ts). stream.ts has the rules of a single stream.
  *
  * The session has no socket of its own (see tls-session.ts). Bytes come in by `receive`, and leave in one
  * write per turn of the event loop.
