@@ -15,24 +15,29 @@ export interface Context {
   /** The function's generation at the time this revision was created. */
   readonly generation: number;
   /**
-   * The request's `x-call-id` header, generated if the caller sent none. It also appears in the response and in baton's logs. For an
-   * asynchronous call it is the call's id, and the same in every attempt.
+   * The request's `x-call-id` header, generated if the caller sent none. It also appears in the response and
+   * in baton's logs. For an asynchronous call it is the call's id, and the same in every attempt.
    */
   readonly callId: string;
-  /** The attempt of an asynchronous call, from 1, as in the `x-baton-attempt` header. Undefined: the call is synchronous. */
+  /**
+   * The attempt of an asynchronous call, from 1, as in the `x-baton-attempt` header. Undefined: the call is
+   * synchronous.
+   */
   readonly attempt: number | undefined;
   /**
-   * The caller that baton has authenticated, from the `x-baton-caller` header. `name` is the calling function, the API token of
-   * `baton invoke`, the key's name, or the JWT's subject. Undefined: an anonymous caller of a public function.
+   * The caller that baton has authenticated, from the `x-baton-caller` header. `name` is the calling
+   * function, the API token of `baton invoke`, the key's name, or the JWT's subject. Undefined: an anonymous
+   * caller of a public function.
    */
   readonly caller: { readonly kind: 'function' | 'token' | 'key' | 'jwt'; readonly name: string } | undefined;
   /**
-   * Registers background work that continues after the response. A graceful shutdown of the sandbox waits for it until the grace period
-   * ends. A rejection is written to the function's log.
+   * Registers background work that continues after the response. A graceful shutdown of the sandbox waits for
+   * it until the grace period ends. A rejection is written to the function's log.
    */
   waitUntil(work: Promise<unknown>): void;
   /**
-   * Accepts a WebSocket upgrade, like `Deno.upgradeWebSocket`. The `socket` opens once the handler returns the `response`.
+   * Accepts a WebSocket upgrade, like `Deno.upgradeWebSocket`. The `socket` opens once the handler returns
+   * the `response`.
    * @throws TypeError if the request is not a WebSocket upgrade
    */
   upgradeWebSocket(
@@ -45,8 +50,8 @@ export interface Context {
 }
 
 /**
- * The default export of a function's module: an object with a `fetch` method, or a plain function. It returns a `Response`, a string,
- * bytes, a stream, or an object to send as JSON, or a promise of one of these.
+ * The default export of a function's module: an object with a `fetch` method, or a plain function. It returns
+ * a `Response`, a string, bytes, a stream, or an object to send as JSON, or a promise of one of these.
  *
  * @typeParam Variables the type of `env`, such as an interface with the names of the function's variables
  * @example
@@ -71,8 +76,9 @@ export interface ScheduledController {
 }
 
 /**
- * The type of the optional exports `beforeFreeze` and `afterResume`. The first runs before a sandbox is paused, and in a template before it
- * is cloned. The second runs after a resume, and in each clone, before any request.
+ * The type of the optional exports `beforeFreeze` and `afterResume`. The first runs before a sandbox is
+ * paused, and in a template before it is cloned. The second runs after a resume, and in each clone, before
+ * any request.
  *
  * @example
  * export const beforeFreeze: Hook = () => pool.end();

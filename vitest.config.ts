@@ -1,12 +1,15 @@
 /**
- * Assigns each test file to a tier (docs/internals/testing.md), by its folder or by a suffix, as in `NAME.slow.test.ts`:
+ * Assigns each test file to a tier (docs/internals/testing.md), by its folder or by a suffix, as in
+ * `NAME.slow.test.ts`:
  *
- *   slow    `test:slow`. The file takes over a second or two. test/sim and folders such as unit/proxy need no suffix
+ *   slow    `test:slow`. The file takes over a second or two. test/sim and folders such as unit/proxy need no
+ *           suffix
  *   system  `test:system`. It is a unit test that starts programs
  *   mocks   `test:system`. It needs `vi.mock`
  *   shared  `test:system`. It only deploys and calls functions, on one cluster for all (test/e2e/shared.ts)
  *   alone   `test:system`. It needs a stable leader under load, or inspects the whole host
- *   long    `test:long`. It is too slow for the gate, like the regression seeds and the tests of the test tools
+ *   long    `test:long`. It is too slow for the gate, like the regression seeds and the tests of the test
+ *           tools
  */
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { Sequencer } from './test/setup/sequencer.ts';
@@ -21,13 +24,19 @@ const LONG = [
   'test/mutants/**/*.test.ts',
   'test/unit/{bench,chaos,mutants,sim}/**/*.test.ts',
 ];
-/** These need more than about a second, for simulated clusters, real sockets, timers or disks, or many random runs. */
+/**
+ * These need more than about a second, for simulated clusters, real sockets, timers or disks, or many random
+ * runs.
+ */
 const SLOW = [
   withSuffix('slow', '{unit,golden,property}'),
   'test/unit/{cli,deploy,docs,log-file,proxy,tls}/**/*.test.ts',
   'test/property/!(recovery)/**/*.test.ts',
 ];
-/** These change globals for good. The other logic tests share processes, so each module is loaded and optimized once. */
+/**
+ * These change globals for good. The other logic tests share processes, so each module is loaded and
+ * optimized once.
+ */
 const ISOLATED = ['test/unit/runtime/**/*.test.ts'];
 /** These package projects or start programs, but need no cluster. */
 const PROGRAMS = [
@@ -38,7 +47,10 @@ const PROGRAMS = [
 const MOCKING = [withSuffix('mocks', 'unit')];
 /** These only deploy and call functions of their own, so one cluster serves them all. */
 const SHARED = [withSuffix('shared', 'e2e')];
-/** These count on a stable leader under load, inspect the whole host, or fail when another test changes its network. */
+/**
+ * These count on a stable leader under load, inspect the whole host, or fail when another test changes its
+ * network.
+ */
 const EXCLUSIVE = [withSuffix('alone', '{integration,e2e}')];
 const LONG_SYSTEM = [withSuffix('long', '{integration,e2e}')];
 /** The only simulation and the only real cluster of `npm test`. */
@@ -85,12 +97,16 @@ const system: Options = {
   // See `TestCluster.run`. The other tiers start a process for every command.
   env: { ...NO_AUTHORITIES, BATON_TEST_IN_PROCESS: '1' },
 };
-/** End-to-end files are only clients of a cluster, so they share processes, and the command line is loaded and optimized once. */
+/**
+ * End-to-end files are only clients of a cluster, so they share processes, and the command line is loaded and
+ * optimized once.
+ */
 const clients: Options = { ...system, maxWorkers: 3, isolate: false };
 
 /**
- * Groups run one after the other. The projects of a group share one queue, in the order of their names, so no process idles while
- * a project's last file ends. package.json combines projects into tiers (docs/internals/testing.md).
+ * Groups run one after the other. The projects of a group share one queue, in the order of their names, so no
+ * process idles while a project's last file ends. package.json combines projects into tiers
+ * (docs/internals/testing.md).
  */
 const GROUPS: readonly Readonly<Record<string, Options>>[] = [
   {

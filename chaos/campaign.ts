@@ -1,4 +1,7 @@
-/** Many runs, one after the other: each scenario with each seed. A run that fails is recorded in its row, and the next one begins. */
+/**
+ * Many runs, one after the other: each scenario with each seed. A run that fails is recorded in its row, and
+ * the next one begins.
+ */
 import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { BatonError, explain, isBatonError } from '../src/lib/errors.ts';
@@ -55,7 +58,8 @@ export interface CampaignWorld {
 
 /**
  * @returns true when every planned run is good, those of the resumed file included
- * @throws BatonError `canceled` after an interruption, after everything is stopped and the results so far are written
+ * @throws BatonError `canceled` after an interruption, after everything is stopped and the results so far are
+ *   written
  */
 export async function campaign(
   options: ChaosOptions,

@@ -1,5 +1,6 @@
 /**
- * `npm run chaos`: faults on clusters of real processes (docs/internals/chaos.md). help.ts has the flags and the exit codes.
+ * `npm run chaos`: faults on clusters of real processes (docs/internals/chaos.md). help.ts has the flags and
+ * the exit codes.
  */
 import { join } from 'node:path';
 import { describeCommit, digestOf } from '../cluster/commit.ts';

@@ -1,6 +1,6 @@
 /**
- * A schedule of faults, drawn from the seed before the run. They are carried out one after the other, so that never more than a minority is
- * down or without a vote. Each must return evidence that it happened.
+ * A schedule of faults, drawn from the seed before the run. They are carried out one after the other, so that
+ * never more than a minority is down or without a vote. Each must return evidence that it happened.
  */
 import { explain, isBatonError } from '../src/lib/errors.ts';
 import type { Prng } from '../src/lib/prng.ts';

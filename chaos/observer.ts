@@ -1,6 +1,7 @@
 /**
- * Polls the cluster: queries all replicas, as an operator would, and reads the logs of all processes. It records leaders, violations of
- * agreement (verifiers/agreement.ts), the fence under which each participant acted, and the workers' sandboxes.
+ * Polls the cluster: queries all replicas, as an operator would, and reads the logs of all processes. It
+ * records leaders, violations of agreement (verifiers/agreement.ts), the fence under which each participant
+ * acted, and the workers' sandboxes.
  */
 import { systemClock } from '../src/os/clock.ts';
 import { sleep } from '../src/lib/waiting.ts';

@@ -22,7 +22,9 @@ export interface ChaosOptions {
   readonly json: string | undefined;
   /** Runs that passed by the JSON file are not repeated. */
   readonly isResumed: boolean;
-  /** Where the report goes, and pictures of violations; undefined: no report, and pictures beside the JSON. */
+  /**
+   * Where the report goes, and pictures of violations; undefined: no report, and pictures beside the JSON.
+   */
   readonly report: string | undefined;
 }
 

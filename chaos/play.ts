@@ -1,10 +1,11 @@
 /**
- * The common part of scenarios under traffic: functions, clients that call them, an observer, and faults one after the other. The checks at
- * the end are the same for all (judgement.ts).
+ * The common part of scenarios under traffic: functions, clients that call them, an observer, and faults one
+ * after the other. The checks at the end are the same for all (judgement.ts).
  *
- * Clients send requests at a fixed rate through all data planes, half of them over HTTP/2, and retry only refused connections and streams.
- * The observer polls the replicas every 100 ms, and reads all logs. Each fault is repaired before the next. In every scenario, a request
- * may fail if a stopping data plane is just closing its idle connection.
+ * Clients send requests at a fixed rate through all data planes, half of them over HTTP/2, and retry only
+ * refused connections and streams. The observer polls the replicas every 100 ms, and reads all logs. Each
+ * fault is repaired before the next. In every scenario, a request may fail if a stopping data plane is just
+ * closing its idle connection.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -43,7 +44,10 @@ export interface PlayOptions {
   readonly sandboxes: number;
   /** Autoscaling of these functions; undefined: the default. */
   readonly timeoutMs?: number;
-  /** How long one of these functions takes for a request, so that there is always one in flight. Only with the `process` driver. */
+  /**
+   * How long one of these functions takes for a request, so that there is always one in flight. Only with the
+   * `process` driver.
+   */
   readonly takesMs?: number;
   readonly ratePerSecond: number;
   /** Steady cold starts: one of these functions, which have no sandbox, is called at this interval. */
@@ -148,7 +152,10 @@ export class Play {
     this.trickle = new ColdTrickle(this.cold, names, everyMs);
   }
 
-  /** Deploys functions that answer with their names. The first one goes through the command line; the others share its artifact. */
+  /**
+   * Deploys functions that answer with their names. The first one goes through the command line; the others
+   * share its artifact.
+   */
   async deploy(names: readonly string[], settings: Readonly<Record<string, unknown>>): Promise<void> {
     const { stage } = this;
     this.#artifact ??= await this.#upload();
@@ -188,7 +195,8 @@ export class Play {
   }
 
   /**
-   * Runs the faults. An error ends them and is reported at the end; everything is repaired, and the clients' results are still checked.
+   * Runs the faults. An error ends them and is reported at the end; everything is repaired, and the clients'
+   * results are still checked.
    */
   async act(faults: () => Promise<void>): Promise<void> {
     try {

@@ -1,4 +1,6 @@
-/** Reads from /proc what processes hold, whether they are stopped, and which processes of a cluster are left. */
+/**
+ * Reads from /proc what processes hold, whether they are stopped, and which processes of a cluster are left.
+ */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -36,7 +38,10 @@ export function isStopped(pid: number): boolean {
   return processOf(pid)?.state === 'T';
 }
 
-/** By pid, without processes that have ended. The system's tables take milliseconds to read, so they are read once for all. */
+/**
+ * By pid, without processes that have ended. The system's tables take milliseconds to read, so they are read
+ * once for all.
+ */
 export function usageOf(pids: readonly number[]): Map<number, Usage> {
   const listening = listeningInodes();
   const all = processes();
@@ -61,7 +66,10 @@ export function memoryOf(pid: number): number {
   return Math.round(field(read(pid, 'status') ?? '', 'VmRSS') / 1_024);
 }
 
-/** The CPU time of a process and its descendants, including those that have ended (proc_pid_stat(5), proc_tid_children(5)). */
+/**
+ * The CPU time of a process and its descendants, including those that have ended (proc_pid_stat(5),
+ * proc_tid_children(5)).
+ */
 export function familyCpuMs(pid: number): number {
   const TICK_MS = 10;
   const stat = read(pid, 'stat') ?? '';
@@ -111,7 +119,9 @@ function listeningInodes(): Set<string> {
   );
 }
 
-/** The callers' own ports of connections to this port. Connections that are closed on this side do not count. */
+/**
+ * The callers' own ports of connections to this port. Connections that are closed on this side do not count.
+ */
 export function callersOf(port: number): Set<number> {
   const ESTABLISHED = '01';
   const portOf = (address = ''): number => Number.parseInt(address.split(':')[1] ?? '', 16);
@@ -159,8 +169,8 @@ function isStemCell(pid: number): boolean {
 const STARTED_WITH = ['config.json', 'nats.conf', 'proxies.json'] as const;
 
 /**
- * Command lines of everything that belongs to the cluster of this directory: processes that name it, guardians, and sandboxes,
- * which carry the mark of their worker's directory (docs/internals/adr/0006).
+ * Command lines of everything that belongs to the cluster of this directory: processes that name it,
+ * guardians, and sandboxes, which carry the mark of their worker's directory (docs/internals/adr/0006).
  */
 export function processesOf(directory: string, ids: readonly string[]): string[] {
   // Compared by how they were started: an editor that has a log open does not count.

@@ -1,6 +1,6 @@
 /**
- * The results of many runs, in one file of JSON: replaced in one step after each run, so that the file is complete and can be resumed after
- * any interruption.
+ * The results of many runs, in one file of JSON: replaced in one step after each run, so that the file is
+ * complete and can be resumed after any interruption.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
@@ -20,7 +20,10 @@ export interface RunRow {
   readonly faults: Readonly<Record<string, number>>;
   readonly leaderChanges: number;
   readonly wallSeconds: number;
-  /** The command that repeats the run. It also distinguishes runs of the same scenario and seed with other options. */
+  /**
+   * The command that repeats the run. It also distinguishes runs of the same scenario and seed with other
+   * options.
+   */
   readonly command: string;
   /** The code that was tested (cluster/commit.ts). */
   readonly commit: string;

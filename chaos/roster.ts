@@ -1,4 +1,6 @@
-/** The processes of a stage. Replicas may join and leave, from a stock of spares that is fixed at the start. */
+/**
+ * The processes of a stage. Replicas may join and leave, from a stock of spares that is fixed at the start.
+ */
 import { join } from 'node:path';
 import { clientIdentity, renewCertificates } from '../src/hosting/local/certificates.ts';
 import { membersOf, type Member } from '../src/hosting/local/members.ts';

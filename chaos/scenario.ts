@@ -9,7 +9,9 @@ import type { Verdict } from './verifiers/verdict.ts';
 
 export interface ScenarioOptions {
   readonly seed: number;
-  /** Number of strikes, rounds or kills; undefined: the scenario's default, or as many as there is time for. */
+  /**
+   * Number of strikes, rounds or kills; undefined: the scenario's default, or as many as there is time for.
+   */
   readonly count?: number | undefined;
   /** How long faults go on; undefined: the scenario's default, which may be a count. */
   readonly faultsMs?: number | undefined;

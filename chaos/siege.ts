@@ -1,5 +1,6 @@
 /**
- * A scenario that repeats one kind of fault, by default for about 10 s, under warm requests, cold starts and registrations.
+ * A scenario that repeats one kind of fault, by default for about 10 s, under warm requests, cold starts and
+ * registrations.
  */
 import type { Prng } from '../src/lib/prng.ts';
 import { provision } from '../src/hosting/provision/provision.ts';
@@ -29,7 +30,10 @@ export interface Siege {
   readonly leaderChanges: (strikes: number) => number;
   /** The faults disturb replicas or their bus. If they do not, further leader changes are false elections. */
   readonly mayElectMore?: boolean;
-  /** No endpoint of a warm function may leave any table, and calls of warm functions must be answered promptly. */
+  /**
+   * No endpoint of a warm function may leave any table, and calls of warm functions must be answered
+   * promptly.
+   */
   readonly isStable: boolean;
   /** After a cut this long a worker may count as dead: on a busy machine cuts last longer than planned. */
   readonly silenceMs?: number;

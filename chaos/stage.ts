@@ -1,4 +1,7 @@
-/** The cluster of a chaos run: a testbed with spare replicas, links that can be cut, other builds, and the repair of all faults. */
+/**
+ * The cluster of a chaos run: a testbed with spare replicas, links that can be cut, other builds, and the
+ * repair of all faults.
+ */
 import { appendFileSync } from 'node:fs';
 import type { TlsOptions } from 'nats';
 import { Agent } from 'undici';
@@ -28,7 +31,10 @@ export const LAUNCHED = 'launched';
 
 export class Stage extends Testbed {
   readonly roster: Roster;
-  /** For requests to the processes. With TLS it has a data plane's certificate, which the peer listeners require. */
+  /**
+   * For requests to the processes. With TLS it has a data plane's certificate, which the peer listeners
+   * require.
+   */
   readonly dispatcher: Agent;
   /** For own connections to NATS. */
   readonly natsTls: NatsTls;
@@ -138,7 +144,10 @@ export class Stage extends Testbed {
     }
   }
 
-  /** Marks a process that is expected to end by itself, until it is launched again: a fault at the same time must not report that as an accident. */
+  /**
+   * Marks a process that is expected to end by itself, until it is launched again: a fault at the same time
+   * must not report that as an accident.
+   */
   expectEnd(id: string): void {
     this.away.add(id);
   }

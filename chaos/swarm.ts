@@ -1,6 +1,6 @@
 /**
- * Draws faults from the seed, strike by strike (swarm testing). For a number of strikes half of the kinds are left out, so that the others
- * come often and one after the other; then another half is left out.
+ * Draws faults from the seed, strike by strike (swarm testing). For a number of strikes half of the kinds are
+ * left out, so that the others come often and one after the other; then another half is left out.
  *
  *   SW1  simultaneous faults concern different groups: two in one group could together take away a majority;
  *   SW2  a strike's faults depend only on the seed and on the number of the strike.

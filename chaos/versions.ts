@@ -1,5 +1,6 @@
 /**
- * Builds a fictitious later version, whose replicas know one more kind of command. Only the version numbers and the codec of commands differ.
+ * Builds a fictitious later version, whose replicas know one more kind of command. Only the version numbers
+ * and the codec of commands differ.
  */
 import { existsSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
@@ -48,7 +49,10 @@ import { CURRENT_VERSION } from '../model/capabilities.js';
 export const commandVersionOf = (command) => (isOwn(command) ? CURRENT_VERSION : before.commandVersionOf(command));
 `;
 
-/** The kind of version V is field 16 + V of the envelope, with a tag of two bytes; what it holds is a deletion, field 2. */
+/**
+ * The kind of version V is field 16 + V of the envelope, with a tag of two bytes; what it holds is a
+ * deletion, field 2.
+ */
 const codecOf = (version: number): string => `
 const DELETION = (2 << 3) | 2;
 

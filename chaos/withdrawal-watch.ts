@@ -69,7 +69,9 @@ export class WithdrawalWatch {
     return this.#withdrawals.wrong.size;
   }
 
-  /** @param silenceMs after a cut this long a host's workers may count as dead; undefined: there are no cuts */
+  /**
+   * @param silenceMs after a cut this long a host's workers may count as dead; undefined: there are no cuts
+   */
   verdict(silenceMs?: number): Verdict {
     this.#observer.read();
     const { faults } = this.#chronicle;

@@ -13,7 +13,10 @@ const SOURCES = [
   ...['src', 'cluster', 'chaos', 'test', 'deploy', 'proto', 'examples'],
   ...['package.json', 'package-lock.json', 'tsconfig.json'],
 ];
-/** Files that no resumable run executes. Tests do run benchmarks, and the commands of the guides and the README. */
+/**
+ * Files that no resumable run executes. Tests do run benchmarks, and the commands of the guides and the
+ * README.
+ */
 const OTHERS = ['docs/internals', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', PASSES_FILE].map(
   (path) => `:(top,exclude)${path}`,
 );
@@ -21,7 +24,10 @@ const OTHERS = ['docs/internals', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTI
 const COMMIT = /^[0-9a-f]{7,64}$/;
 const CONTENT = /-[0-9a-f]{12}$/;
 
-/** "abc1234"; uncommitted code is identified by its content: "abc1234-dirty-1f2e3d4c5b6a", or "unknown-1f2e3d4c5b6a" where there is no checkout. */
+/**
+ * "abc1234"; uncommitted code is identified by its content: "abc1234-dirty-1f2e3d4c5b6a", or
+ * "unknown-1f2e3d4c5b6a" where there is no checkout.
+ */
 export function describeCommit(root: string = packageRoot()): string {
   let commit = 'unknown';
   try {
@@ -59,8 +65,8 @@ function filesBelow(path: string): string[] {
 const known = new Map<string, boolean>();
 
 /**
- * True if two results are of the same code: the same content, one commit, or two commits of this checkout that differ only in
- * files that no run executes.
+ * True if two results are of the same code: the same content, one commit, or two commits of this checkout
+ * that differ only in files that no run executes.
  */
 export function isSameCode(one: string, other: string, checkout: string = '.'): boolean {
   if (one === other) return COMMIT.test(one) || CONTENT.test(one);
@@ -81,7 +87,10 @@ export function isCommit(described: string): boolean {
   return COMMIT.test(described);
 }
 
-/** Such as "2 commits, 3 files changed, 10 insertions(+)", without files that no run executes. Empty: none, or the commit is unknown here. */
+/**
+ * Such as "2 commits, 3 files changed, 10 insertions(+)", without files that no run executes. Empty: none, or
+ * the commit is unknown here.
+ */
 export function changesSince(commit: string, checkout: string): string {
   if (!isAncestor(commit, 'HEAD', checkout)) return '';
   const range = [`${commit}..HEAD`, '--', ':(top)', ...OTHERS];

@@ -1,6 +1,7 @@
 /**
- * The first step of `npm run demo` and `npm test`: checks the version of Node, and installs the packages if the checkout has none.
- * It runs before anything is compiled, so it is JavaScript, in a syntax that old versions of Node can parse.
+ * The first step of `npm run demo` and `npm test`: checks the version of Node, and installs the packages if
+ * the checkout has none. It runs before anything is compiled, so it is JavaScript, in a syntax that old
+ * versions of Node can parse.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -17,7 +18,10 @@ function fail(line) {
   process.exit(1);
 }
 
-/** As `engines` in package.json. With other versions, npm omits the native part of the bundler that vite and vitest use. */
+/**
+ * As `engines` in package.json. With other versions, npm omits the native part of the bundler that vite and
+ * vitest use.
+ */
 function isSupportedNode() {
   const [major, minor] = process.versions.node.split('.').map(Number);
   return major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);

@@ -1,4 +1,7 @@
-/** The effect of one function's backlog on other functions, and on a failover. The function runs 100 calls at a time, for a second each. */
+/**
+ * The effect of one function's backlog on other functions, and on a failover. The function runs 100 calls at
+ * a time, for a second each.
+ */
 import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import { prng } from '../../src/lib/prng.ts';

@@ -19,7 +19,10 @@ export abstract class Contender {
 
   abstract setPaused(name: string, paused: boolean): Promise<void>;
 
-  /** Resolves with the number of open calls once it satisfies `isReached`. @throws BatonError `timeout` if it stops changing */
+  /**
+   * Resolves with the number of open calls once it satisfies `isReached`.
+   * @throws BatonError `timeout` if it stops changing
+   */
   abstract untilOpen(isReached: (open: number) => boolean): Promise<number>;
 
   /** @throws BatonError if a call has failed for good */

@@ -1,10 +1,10 @@
 /**
- * `npm run bench:async [-- --only throughput,scale,backlog,idle --json FILE --svg FILE]`: asynchronous calls of 1 KiB on NATS servers
- * that sync every write. Each part has clusters of its own, and flags for its size.
+ * `npm run bench:async [-- --only throughput,scale,backlog,idle --json FILE --svg FILE]`: asynchronous calls
+ * of 1 KiB on NATS servers that sync every write. Each part has clusters of its own, and flags for its size.
  *
- * `throughput` compares one and three servers with BullMQ on one Redis that syncs every write too. It installs BullMQ from npm, and Redis
- * with micromamba unless `redis-server` is on the PATH. With `--before CHECKOUT`, it compares three servers with that build instead. The
- * other parts have three servers.
+ * `throughput` compares one and three servers with BullMQ on one Redis that syncs every write too. It
+ * installs BullMQ from npm, and Redis with micromamba unless `redis-server` is on the PATH. With `--before
+ * CHECKOUT`, it compares three servers with that build instead. The other parts have three servers.
  *
  * Not measured: real sandboxes, large bodies, retries, servers on separate disks, and a replicated Redis.
  */

@@ -39,7 +39,10 @@ export class Queue extends Contender {
     return this.cluster.close();
   }
 
-  /** From a call's arrival at the data plane until the response of its function. @throws BatonError unless it succeeds */
+  /**
+   * From a call's arrival at the data plane until the response of its function.
+   * @throws BatonError unless it succeeds
+   */
   async tookMs(id: string): Promise<number> {
     const body = await this.get(`/.baton/calls/${id}?wait=30s`);
     const { state, createdAt = '', endedAt = '' } = JSON.parse(body) as Record<string, string>;

@@ -1,4 +1,6 @@
-/** Time and memory per waiting call, with a backlog and with a tenth of it. Linear growth keeps them constant. */
+/**
+ * Time and memory per waiting call, with a backlog and with a tenth of it. Linear growth keeps them constant.
+ */
 import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { registerFunctions } from '../failover/cluster.ts';

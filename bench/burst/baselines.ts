@@ -40,8 +40,11 @@ export async function nodeBurst(directory: string, size: number): Promise<Burst>
   }
 }
 
-/** A shell starts them, which costs less than Node's spawn. It kills them at the end of its input, also if this process is killed.
- * crun refuses a host that has both versions of cgroups, so the shell has mounts of its own. */
+/**
+ * A shell starts them, which costs less than Node's spawn. It kills them at the end of its input, also if
+ * this process is killed. crun refuses a host that has both versions of cgroups, so the shell has mounts of
+ * its own.
+ */
 const RUN_ALL = `trap '' INT TERM HUP; umount /sys/fs/cgroup/unified 2>/dev/null; read -r _
 for port; do crun --root "$PWD/state" --cgroup-manager=disabled run --pid-file "$PWD/$port/pid" --bundle $port $port <empty & done
 read -r _; kill -9 $(grep -h . */pid); wait`;
@@ -54,8 +57,8 @@ interface Bundle {
 }
 
 /**
- * The bundle of `crun spec`, on the host's network so that it can be called. It has less than a jail: no cgroup, network, user namespace,
- * seccomp filter or writable root.
+ * The bundle of `crun spec`, on the host's network so that it can be called. It has less than a jail: no
+ * cgroup, network, user namespace, seccomp filter or writable root.
  */
 function bundleOf(usual: Bundle, { root, inside }: ImageSubject, port: number): object {
   return {

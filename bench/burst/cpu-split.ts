@@ -1,4 +1,7 @@
-/** The CPU time of the whole machine, split by the processes of a cluster (proc_stat(5), and the kernel's sched-stats.rst). */
+/**
+ * The CPU time of the whole machine, split by the processes of a cluster (proc_stat(5), and the kernel's
+ * sched-stats.rst).
+ */
 import { readdirSync } from 'node:fs';
 import { textOf } from '../../src/os/kernel-files.ts';
 import type { BenchCluster } from '../lib/cluster.ts';

@@ -1,4 +1,6 @@
-/** A small image in jails, beside `crun run` of the same files; then the highest rate of starts that lasts. */
+/**
+ * A small image in jails, beside `crun run` of the same files; then the highest rate of starts that lasts.
+ */
 import { distribution, round, type Distribution } from '../lib/figures.ts';
 import type { Bench } from '../lib/program.ts';
 import { demandPrograms } from '../lib/programs.ts';
@@ -10,7 +12,10 @@ import type { PartOptions, PartResult } from './part.ts';
 import { Rounds } from './rounds.ts';
 
 const STREAM = { seconds: 8, p99Ms: 1_000, step: 10 } as const;
-/** A burst does not run the autoscaler's stops, so a first stream needs a fifth more CPU for each start than a later one. */
+/**
+ * A burst does not run the autoscaler's stops, so a first stream needs a fifth more CPU for each start than a
+ * later one.
+ */
 const WARM_UP = { perSecond: 30, seconds: 20 } as const;
 /** The search begins at this share of a burst's rate, because a burst has no stops. */
 const FIRST_SHARE = 0.8;

@@ -1,4 +1,7 @@
-/** Images start and stop for many minutes, at a share of the rate that lasts seconds. Pools that rest or leak show only here. */
+/**
+ * Images start and stop for many minutes, at a share of the rate that lasts seconds. Pools that rest or leak
+ * show only here.
+ */
 import { readdirSync } from 'node:fs';
 import { textOf } from '../../src/os/kernel-files.ts';
 import { barsSvg } from '../lib/bars.ts';

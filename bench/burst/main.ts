@@ -1,19 +1,21 @@
 /**
- * `npm run bench:burst [-- --only image|handler|clones --small 60 --large 200 --rounds 3 --tls --before DIR --json FILE --svg FILE]`: functions at zero are called at
- * once, on one worker with jails. Each part has its baseline in the same run. For clones, `--rates 40,55,70,85,100` are the steady rates
- * to try, and `--apps DIRECTORY` keeps the installed packages of their applications. These parts run only if they are named:
+ * `npm run bench:burst [-- --only image|handler|clones --small 60 --large 200 --rounds 3 --tls --before DIR
+ * --json FILE --svg FILE]`: functions at zero are called at once, on one worker with jails. Each part has its
+ * baseline in the same run. For clones, `--rates 40,55,70,85,100` are the steady rates to try, and `--apps
+ * DIRECTORY` keeps the installed packages of their applications. These parts run only if they are named:
  *
  *   `--only lasting [--minutes 15]`          starts and stops images for that long;
- *   `--only steady [--seconds 30 --idle 0]`  saturates the worker with `--small` distinct functions: trivial handlers, then Hono with zod;
- *   `--only full [--seconds 30 --idle 500]`  saturates it with images, beside that many idle sandboxes.
+ * - `--only steady [--seconds 30 --idle 0]` saturates the worker with `--small` distinct functions: trivial
+ *   handlers, then Hono with zod.
+ * - `--only full [--seconds 30 --idle 500]` saturates it with images, beside that many idle sandboxes.
  *
- * `--before DIR` measures the built checkout in `DIR` too: for `steady` at the same time, otherwise in turns.
+ * `lasting` finds the highest rate, in steps of 10, at which the p99 of 8 s stays under 1 s, and then keeps
+ * 0.8 of it. The result of `full` depends on the kernel: recent ones search every sysfs when an interface is
+ * removed, which is why jails share one. The times of clones include the load of their template, and their
+ * baseline is the same application, booted for each sandbox.
  *
- * `lasting` finds the highest rate, in steps of 10, at which the p99 of 8 s stays under 1 s, and then keeps 0.8 of it. The result of
- * `full` depends on the kernel: recent ones search every sysfs when an interface is removed, which is why jails share one. The times
- * of clones include the load of their template, and their baseline is the same application, booted for each sandbox.
- *
- * Without TLS, a worker waits ten minutes before it reuses a port while a data plane is down. 10,000 ports then allow 16.7 starts a second.
+ * Without TLS, a worker waits ten minutes before it reuses a port while a data plane is down. 10,000 ports
+ * then allow 16.7 starts a second.
  *
  * Exit code 1: a request or a start failed, or this host has no jails.
  *

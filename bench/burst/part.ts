@@ -17,7 +17,10 @@ export interface PartOptions {
   readonly releases: readonly Release[];
   /** Of the lasting rate. */
   readonly minutes: number;
-  /** Of each measurement of a saturated worker, and the idle sandboxes beside it. Undefined: the part's default. */
+  /**
+   * Of each measurement of a saturated worker, and the idle sandboxes beside it. Undefined: the part's
+   * default.
+   */
   readonly seconds: number;
   readonly idle: number | undefined;
   /** For the picture. */

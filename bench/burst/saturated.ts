@@ -1,4 +1,7 @@
-/** The lasting rate and the CPU of starts on a saturated worker: of JavaScript functions with distinct code, and of images on a full worker. */
+/**
+ * The lasting rate and the CPU of starts on a saturated worker: of JavaScript functions with distinct code,
+ * and of images on a full worker.
+ */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { barsSvg } from '../lib/bars.ts';
@@ -49,7 +52,10 @@ export async function measureSteady(bench: Bench, options: PartOptions): Promise
   return resultOf('JavaScript functions with distinct code', rows, options);
 }
 
-/** The cycle has twice `large` functions. Only one cluster runs at a time, because the jails of one would slow the stops of the other. */
+/**
+ * The cycle has twice `large` functions. Only one cluster runs at a time, because the jails of one would slow
+ * the stops of the other.
+ */
 export async function measureFull(bench: Bench, options: PartOptions): Promise<PartResult> {
   const { releases, tls, large, rounds, seconds, idle = FULL_WORKER } = options;
   demandPrograms('busybox', 'skopeo', 'umoci');

@@ -1,4 +1,7 @@
-/** Three real replicas and NATS, with the driver in place of workers and data planes. The leader has a core to itself. */
+/**
+ * Three real replicas and NATS, with the driver in place of workers and data planes. The leader has a core to
+ * itself.
+ */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { natsBus } from '../../src/adapters/nats/nats-bus.ts';

@@ -1,4 +1,7 @@
-/** One of the driver's data planes: it sends demand and reports, and follows the endpoint stream. It has no listener and no table. */
+/**
+ * One of the driver's data planes: it sends demand and reports, and follows the endpoint stream. It has no
+ * listener and no table.
+ */
 import { systemClock } from '../../src/os/clock.ts';
 import type { EndpointBatch } from '../../src/core/model/messages/broadcast.ts';
 import type { DataPlaneMessage, RevisionLoad } from '../../src/core/model/messages/data-plane-report.ts';

@@ -1,11 +1,12 @@
 /**
- * `npm run bench:ceiling [-- --from 2500 --seconds 4 --functions 40000 --rates 3000,6000 --json FILE --svg FILE]`: the highest rate of
- * placements that a leader sustains on one core. NATS, two followers and a driver share another core. The driver speaks the bus protocol for
- * 100 workers and 3 data planes, and demands one sandbox for each of many functions at zero. The search begins at `--from` and ends at
- * `--functions` / `--seconds`; `--rates` replaces it. Sandboxes are stopped between two rates.
+ * `npm run bench:ceiling [-- --from 2500 --seconds 4 --functions 40000 --rates 3000,6000 --json FILE --svg
+ * FILE]`: the highest rate of placements that a leader sustains on one core. NATS, two followers and a driver
+ * share another core. The driver speaks the bus protocol for 100 workers and 3 data planes, and demands one
+ * sandbox for each of many functions at zero. The search begins at `--from` and ends at `--functions` /
+ * `--seconds`; `--rates` replaces it. Sandboxes are stopped between two rates.
  *
- * Dirigent's paper reports 2,500 starts a second, for real sandboxes on many machines. This shows only whether baton's leader can
- * place as many.
+ * Dirigent's paper reports 2,500 starts a second, for real sandboxes on many machines. This shows only
+ * whether baton's leader can place as many.
  *
  * Not measured: HTTP, sandboxes, concurrency limits, other hosts, TLS.
  */

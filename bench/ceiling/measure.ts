@@ -66,7 +66,10 @@ export async function measureRate(
   };
 }
 
-/** Goes up in steps and then halfway back. A rate that fails is measured once more: one pause of the machine must not decide. */
+/**
+ * Goes up in steps and then halfway back. A rate that fails is measured once more: one pause of the machine
+ * must not decide.
+ */
 export async function searchRates(
   measure: (rate: number) => Promise<CeilingRow>,
   from: number,

@@ -1,4 +1,7 @@
-/** The driver's workers: the real core of each on one connection, with sandboxes that are ready at once and do not exist. */
+/**
+ * The driver's workers: the real core of each on one connection, with sandboxes that are ready at once and do
+ * not exist.
+ */
 import { systemClock } from '../../src/os/clock.ts';
 import { NO_FENCE } from '../../src/core/model/fence.ts';
 import type { WorkerEffect } from '../../src/core/worker/types.ts';

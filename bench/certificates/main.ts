@@ -1,6 +1,7 @@
 /**
- * `npm run bench:certificates [-- --count N --rounds N --json FILE]`: a data plane with one certificate beside one with many: its start
- * from its own files, its handshakes over all names, and its memory. The certificates are uploaded to a real cluster first.
+ * `npm run bench:certificates [-- --count N --rounds N --json FILE]`: a data plane with one certificate
+ * beside one with many: its start from its own files, its handshakes over all names, and its memory. The
+ * certificates are uploaded to a real cluster first.
  *
  * Not measured: other hosts, RSA keys, resumed sessions.
  */

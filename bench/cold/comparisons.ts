@@ -1,4 +1,7 @@
-/** Clusters under load at the same time. A change of the machine's speed then affects all alike, and none rests during another's turn. */
+/**
+ * Clusters under load at the same time. A change of the machine's speed then affects all alike, and none
+ * rests during another's turn.
+ */
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { Send } from '../../cluster/testbed/load.ts';
 import { BatonError } from '../../src/lib/errors.ts';

@@ -1,4 +1,7 @@
-/** Latency over the offered rate, the highest served rate, and the first seconds of a young and of a rested cluster. */
+/**
+ * Latency over the offered rate, the highest served rate, and the first seconds of a young and of a rested
+ * cluster.
+ */
 import { BarePath } from './bare/path.ts';
 import { BURST_SECONDS, Cycle, REST_MS, type Setup } from './cycle.ts';
 import { offering, saturatingFor } from './loads.ts';

@@ -1,4 +1,7 @@
-/** A cluster whose functions are called in a cycle. Each is at zero again before its next turn, so a request is a start and a stop. */
+/**
+ * A cluster whose functions are called in a cycle. Each is at zero again before its next turn, so a request
+ * is a start and a stop.
+ */
 import { total } from '../../src/hosting/local/metrics.ts';
 import type { Send } from '../../cluster/testbed/load.ts';
 import type { BenchCluster, ClusterPlan } from '../lib/cluster.ts';

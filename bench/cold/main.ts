@@ -1,35 +1,40 @@
 /**
- * `npm run bench -- cold [--functions 15000 --warm-up 25000 --rates 300,1000,1500,2000,2500 --seconds 10 --json FILE --svg FILE]`: calls many
- * functions in a cycle, so that each request is a start and a stop. It measures the latency at each rate, beside the bare path
- * (bare/roles.ts), the highest served rate, and a burst on young and on rested processes.
+ * `npm run bench -- cold [--functions 15000 --warm-up 25000 --rates 300,1000,1500,2000,2500 --seconds 10
+ * --json FILE --svg FILE]`: calls many functions in a cycle, so that each request is a start and a stop. It
+ * measures the latency at each rate, beside the bare path (bare/roles.ts), the highest served rate, and a
+ * burst on young and on rested processes.
  *
  * These flags select other measurements. Those at one rate take the first of `--rates`.
  *
- *   --before DIR         this build and another built checkout, under load at the same time: young, steady for 30 s, and rested
+ *   --before DIR         this build and another built checkout, under load at the same time: young, steady
+ *                        for 30 s, and rested
  *   --warm               warm requests, steady and rested; with --before on both builds
  *   --idle 25000         100 starts a second beside this many idle sandboxes; with --before on both builds
  *   --data-planes 1,2,8  the cost of further data planes, at 300 starts a second
  *   --overload           the served rate and the elections beyond the highest rate, in `--rounds 3`
- *   --bursts 20          this many minutes of rests and of bursts at 1,000 a second, with the memory of each process
+ *   --bursts 20          this many minutes of rests and of bursts at 1,000 a second, with the memory of each
+ *                        process
  *   --tail               the stages of the slowest starts, and the CPU of each process, at 1,000 a second
  *   --storm              starts beside thousands of queued requests for one function
  *
  * Without `--overload`, `--rounds N` multiplies `--seconds`.
  *
- * The cluster has three replicas and two data planes, and all callers are at one of them. A sandbox stops about two seconds after
- * its request. The bare path only forwards the messages of a start through NATS, and has no stops. One pause of a process can decide
- * the p99 of a rate. Most pauses are collections of V8's young generation, which copy the state of live sandboxes. A smaller young
- * generation shortens them, but costs more CPU.
+ * The cluster has three replicas and two data planes, and all callers are at one of them. A sandbox stops
+ * about two seconds after its request. The bare path only forwards the messages of a start through NATS, and
+ * has no stops. One pause of a process can decide the p99 of a rate. Most pauses are collections of V8's
+ * young generation, which copy the state of live sandboxes. A smaller young generation shortens them, but
+ * costs more CPU.
  *
- * `--before` prints the CPU, the allocated bytes and the decisions for each start. With `--before .` a build is compared with itself,
- * and its steady CPU then agrees within 3 %. The rows `young` and `rested` last only 3 s, and can differ by a third, because one full
- * collection of a heap may fall into them. So repeat the run before you trust them. For `--overload`, the highest rate is the
- * baseline: overload should not lower it.
+ * `--before` prints the CPU, the allocated bytes and the decisions for each start. With `--before .` a build
+ * is compared with itself, and its steady CPU then agrees within 3 %. The rows `young` and `rested` last only
+ * 3 s, and can differ by a third, because one full collection of a heap may fall into them. So repeat the run
+ * before you trust them. For `--overload`, the highest rate is the baseline: overload should not lower it.
  *
- * Exit code 1: a request was lost or was not exactly one start, or the leader changed. The cycle must last some seconds, so a fast machine
- * needs more `--functions`.
+ * Exit code 1: a request was lost or was not exactly one start, or the leader changed. The cycle must last
+ * some seconds, so a fast machine needs more `--functions`.
  *
- * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other hosts, TLS.
+ * Not measured: starts of real programs (the workers are simulated and start in 0 ms), artifacts, other
+ * hosts, TLS.
  */
 import { writeFileSync } from 'node:fs';
 import { BatonError } from '../../src/lib/errors.ts';

@@ -9,7 +9,10 @@ import { highestRate, holds, type NamedRow, type Part } from './result.ts';
 const OVERLOAD = 1.5;
 const CALM = 0.5;
 const STEP = 1.2;
-/** Below this share of the offered rate, the cluster is saturated. A single long pause already costs a step a tenth. */
+/**
+ * Below this share of the offered rate, the cluster is saturated. A single long pause already costs a step a
+ * tenth.
+ */
 const SATURATED = 0.8;
 
 export async function measureOverload(

@@ -1,6 +1,6 @@
 /**
- * Preloaded into the measured processes of any build. At SIGUSR2 it logs one line with the figures since the last signal.
- * It counts decisions in the control plane's bundle, because releases have no metric for them.
+ * Preloaded into the measured processes of any build. At SIGUSR2 it logs one line with the figures since the
+ * last signal. It counts decisions in the control plane's bundle, because releases have no metric for them.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

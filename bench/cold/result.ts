@@ -86,8 +86,8 @@ export function coldRow(rate: number, load: OpenLoopFigures, cluster: ClusterFig
 }
 
 /**
- * Each request was one start. A cluster that falls behind the offered rate may refuse requests, and the cycle may overtake its stops;
- * neither counts as served.
+ * Each request was one start. A cluster that falls behind the offered rate may refuse requests, and the cycle
+ * may overtake its stops; neither counts as served.
  */
 export function holds(rows: readonly ColdRow[]): boolean {
   return rows.every(({ rate, achieved, p99Ms, refusedMs, lost, warm, doubled, elections }) => {

@@ -1,4 +1,7 @@
-/** Where the slowest percent of cold starts waits: by the stages of `Server-Timing`, and by the scheduler's counters for each process. */
+/**
+ * Where the slowest percent of cold starts waits: by the stages of `Server-Timing`, and by the scheduler's
+ * counters for each process.
+ */
 import { readFileSync } from 'node:fs';
 import { Caller, failureOf } from '../../cluster/testbed/caller.ts';
 import { systemClock } from '../../src/os/clock.ts';
@@ -19,7 +22,10 @@ interface ThreadTimes {
 }
 
 interface Tail {
-  /** Means. The stage `caller` is the rest: the load generator, and the time until the data plane reads the request. */
+  /**
+   * Means. The stage `caller` is the rest: the load generator, and the time until the data plane reads the
+   * request.
+   */
   readonly stages: readonly { readonly stage: string; readonly allMs: number; readonly slowestMs: number }[];
   /** For each start. */
   readonly processes: readonly (ThreadTimes & { readonly id: string })[];

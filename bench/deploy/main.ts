@@ -1,13 +1,15 @@
 /**
- * `npm run bench:deploy [-- --projects node,django,site --site-files 1920 --rounds 3 --before DIR --alone --json FILE --svg FILE]`: a first deployment, one
- * changed line and no change, in turns with the previous release; then a program's cold starts on workers with and without its code. Each round has
- * new clusters of three replicas and two workers, with TLS and jails. `--small` measures a small handler instead (small.ts).
+ * `npm run bench:deploy [-- --projects node,django,site --site-files 1920 --rounds 3 --before DIR --alone
+ * --json FILE --svg FILE]`: a first deployment, one changed line and no change, in turns with the previous
+ * release; then a program's cold starts on workers with and without its code. Each round has new clusters of
+ * three replicas and two workers, with TLS and jails. `--small` measures a small handler instead (small.ts).
  *
- * That release is built from this repository's history. `--before` names another built checkout, and `--alone` compares with none.
- * The projects need npm's registry and PyPI. Exit code 1: a deployment or a request failed, or this host has no jails.
+ * That release is built from this repository's history. `--before` names another built checkout, and
+ * `--alone` compares with none. The projects need npm's registry and PyPI. Exit code 1: a deployment or a
+ * request failed, or this host has no jails.
  *
- * The times are those of the whole command, and vary by up to 40 % between runs. A deployment without a change is the floor: the
- * start of the command line, its connections, and a `stat` of each file.
+ * The times are those of the whole command, and vary by up to 40 % between runs. A deployment without a
+ * change is the floor: the start of the command line, its connections, and a `stat` of each file.
  *
  * Not measured: the installation of packages, images, and a network slower than the loopback.
  */

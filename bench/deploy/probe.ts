@@ -1,4 +1,7 @@
-/** Loaded into the command line of either release. It reports the time of the project's own build, and the peak memory. */
+/**
+ * Loaded into the command line of either release. It reports the time of the project's own build, and the
+ * peak memory.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { isMainThread } from 'node:worker_threads';

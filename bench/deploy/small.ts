@@ -1,4 +1,7 @@
-/** A small handler: its deployment in turns with another release, and its requests and starts while its worker fetches other code. */
+/**
+ * A small handler: its deployment in turns with another release, and its requests and starts while its worker
+ * fetches other code.
+ */
 import { spawnSync } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The cluster whose leaders are killed: three replicas, two data planes, and two workers whose simulated sandboxes start at once. */
+/**
+ * The cluster whose leaders are killed: three replicas, two data planes, and two workers whose simulated
+ * sandboxes start at once.
+ */
 import { STUB, type BenchCluster, type ClusterPlan } from '../lib/cluster.ts';
 
 export type Hint = 'advisory' | 'probe';

@@ -27,7 +27,10 @@ export interface FaultRow {
   readonly termsWithoutLeader: number;
   readonly newLeaderMs: number;
   readonly firstColdStartMs: number;
-  /** Until each data plane had served a cold start; missing if one of them served none before the lost replica was back. */
+  /**
+   * Until each data plane had served a cold start; missing if one of them served none before the lost replica
+   * was back.
+   */
   readonly coldEverywhereMs: number | undefined;
   /** Requests that ended before the lost replica was back. */
   readonly slowestWarmMs: number;
@@ -47,7 +50,10 @@ export interface FaultWorld {
   readonly beganMs: number;
 }
 
-/** A killed replica stays down this long after the first cold start, as under a supervisor that waits a little. */
+/**
+ * A killed replica stays down this long after the first cold start, as under a supervisor that waits a
+ * little.
+ */
 const DOWN_MS = 250;
 /** A stopped replica stays stopped for several more election timeouts. */
 const ASLEEP_MS = 1_500;
@@ -96,7 +102,10 @@ export async function loseLeader(world: FaultWorld, fault: number): Promise<Faul
   };
 }
 
-/** From the fault to the first byte of a cold start that was sent after it, through the data plane where that took longest. */
+/**
+ * From the fault to the first byte of a cold start that was sent after it, through the data plane where that
+ * took longest.
+ */
 export function coldEverywhere(
   dataPlanes: number,
   calls: readonly Pick<ColdCall, 'dataPlane' | 'sentMs' | 'firstByteMs'>[],
@@ -124,7 +133,10 @@ function hearingOf(
   };
 }
 
-/** All replicas follow one leader with a vote and its state, reconstruction has ended, and some time has passed under it. */
+/**
+ * All replicas follow one leader with a vote and its state, reconstruction has ended, and some time has
+ * passed under it.
+ */
 async function untilCalm(world: FaultWorld): Promise<TermTimeline> {
   const { records, random } = world;
   for (let tries = 0; tries < CALM_TRIES; tries++) {

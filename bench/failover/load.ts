@@ -1,6 +1,7 @@
 /**
- * Requests in an open loop: each is due at a fixed time, independent of earlier ones. Warm ones go to functions that always have
- * sandboxes; each cold one goes to the next function of a long list, which has scaled to zero since its last call.
+ * Requests in an open loop: each is due at a fixed time, independent of earlier ones. Warm ones go to
+ * functions that always have sandboxes; each cold one goes to the next function of a long list, which has
+ * scaled to zero since its last call.
  */
 import { Load, steadily, type Send } from '../../cluster/testbed/load.ts';
 import { systemClock } from '../../src/os/clock.ts';

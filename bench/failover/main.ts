@@ -1,12 +1,14 @@
 /**
- * `npm run bench:failover [-- --kills 300 --fault kill|pause --hints advisory,probe --tls --json FILE --svg FILE]`: three replicas under warm and
- * cold requests lose their leader again and again. Measured from the kill call: a new leader, and the first cold start.
+ * `npm run bench:failover [-- --kills 300 --fault kill|pause --hints advisory,probe --tls --json FILE --svg
+ * FILE]`: three replicas under warm and cold requests lose their leader again and again. Measured from the
+ * kill call: a new leader, and the first cold start.
  *
- * The load is 500 warm and 50 cold requests a second, on two data planes and two workers with simulated sandboxes. `--fault pause`
- * suspends the leader instead of killing it. `--hints` selects the failure detector (docs/internals/adr/0018-failover.md).
+ * The load is 500 warm and 50 cold requests a second, on two data planes and two workers with simulated
+ * sandboxes. `--fault pause` suspends the leader instead of killing it. `--hints` selects the failure
+ * detector (docs/internals/adr/0018-failover.md).
  *
- * The floor is the time until NATS reports the leader's closed connection. The kernel closes it only after it has freed the threads
- * and the memory of the process. A vote also waits for `fdatasync`.
+ * The floor is the time until NATS reports the leader's closed connection. The kernel closes it only after it
+ * has freed the threads and the memory of the process. A vote also waits for `fdatasync`.
  */
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -39,8 +41,8 @@ interface Plan {
 
 const WARM_FUNCTIONS = 4;
 /**
- * Each function is called again after 20 s, long after it has scaled to zero. The first fault comes after all were called once, so that
- * no call is a function's first.
+ * Each function is called again after 20 s, long after it has scaled to zero. The first fault comes after all
+ * were called once, so that no call is a function's first.
  */
 const COLD_SECONDS = 20;
 /** Longer than any failover: a request that takes longer has failed. */
@@ -192,7 +194,10 @@ function falseElection(term: number, atMs: number, records: Records): string {
   return `a false election at ${atMs.toFixed(0)} ms: term ${term}; ${how}`;
 }
 
-/** @returns the hash of the state that all replicas have at one applied index; undefined: not within half a minute */
+/**
+ * @returns the hash of the state that all replicas have at one applied index; undefined: not within half a
+ *   minute
+ */
 function oneState(cluster: BenchCluster): Promise<string | undefined> {
   return cluster
     .until('equal state on all replicas', SETTLE_MS, async () => {

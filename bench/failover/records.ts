@@ -1,6 +1,6 @@
 /**
- * Events from the logs of the processes: leaders, how each term began, and under which fence data planes and workers acted. All times are
- * of the machine's monotonic clock.
+ * Events from the logs of the processes: leaders, how each term began, and under which fence data planes and
+ * workers acted. All times are of the machine's monotonic clock.
  */
 import { ProcessLog, textOf, type LogLine } from '../../chaos/histories/process-log.ts';
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';

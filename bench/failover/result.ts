@@ -109,8 +109,8 @@ function holds(result: FailoverResult): boolean {
 }
 
 /**
- * Terms that began although the leader had no fault. Stricter than "no fault in the two seconds before": an election that the
- * return of the lost replica would cause counts too.
+ * Terms that began although the leader had no fault. Stricter than "no fault in the two seconds before": an
+ * election that the return of the lost replica would cause counts too.
  *
  * @param beganMs when the first leader was known to lead
  * @param rows `atMs` counts from `beganMs`

@@ -37,7 +37,10 @@ export type StageName = (typeof STAGE_NAMES)[number];
 /** Milliseconds; unknown stages are left out. */
 export type Stages = Readonly<Partial<Record<StageName, number>>>;
 
-/** The events of the data plane that used the first sandbox of the term; undefined: no request waited for that one any more. */
+/**
+ * The events of the data plane that used the first sandbox of the term; undefined: no request waited for that
+ * one any more.
+ */
 export interface Served {
   readonly heardMs: number;
   readonly sandboxMs: number | undefined;

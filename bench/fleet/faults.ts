@@ -22,7 +22,10 @@ function followerOf({ testbed: { hosts } }: Fleet, leader: HostMachine): HostMac
   return hosts[0] === leader ? hosts[1] : hosts[0];
 }
 
-/** From the kill of the leader's process to the response of a cold start. @param index of a function that was never called */
+/**
+ * From the kill of the leader's process to the response of a cold start.
+ * @param index of a function that was never called
+ */
 export async function failoverMs(fleet: Fleet, index: number): Promise<number> {
   const leader = await fleet.untilHealthy();
   const url = `https://${followerOf(fleet, leader).address}:8080/function/${nameOf(index % fleet.functions)}`;
@@ -35,7 +38,10 @@ export async function failoverMs(fleet: Fleet, index: number): Promise<number> {
   throw new BatonError('unavailable', `the cold start during a failover got ${response.statusCode}`);
 }
 
-/** From the kill of a follower until its next process has applied the log. This includes the supervisor's pause. */
+/**
+ * From the kill of a follower until its next process has applied the log. This includes the supervisor's
+ * pause.
+ */
 export async function restartMs(fleet: Fleet): Promise<number> {
   const follower = followerOf(fleet, await fleet.untilHealthy());
   const before = await statusOf(fleet);

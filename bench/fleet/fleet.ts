@@ -1,4 +1,7 @@
-/** A cluster of real hosts that grows. Each function has 30 variables, a domain and a schedule; every fourth also three secrets and revisions. */
+/**
+ * A cluster of real hosts that grows. Each function has 30 variables, a domain and a schedule; every fourth
+ * also three secrets and revisions.
+ */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { secretsKeyFile } from '../../src/hosting/host/paths.ts';

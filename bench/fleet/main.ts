@@ -1,17 +1,20 @@
 /**
- * `npm run bench -- fleet [--hosts 3,8,16 --functions 100,1000,5000 --json FILE --svg FILE]`: how costs grow with a cluster of real hosts in
- * namespaces, with TLS and jails. It needs root. One cluster grows through `--functions` on the first number of hosts, and another through
- * `--hosts` with the first number of functions. A list with one number adds no cluster.
+ * `npm run bench -- fleet [--hosts 3,8,16 --functions 100,1000,5000 --json FILE --svg FILE]`: how costs grow
+ * with a cluster of real hosts in namespaces, with TLS and jails. It needs root. One cluster grows through
+ * `--functions` on the first number of hosts, and another through `--hosts` with the first number of
+ * functions. A list with one number adds no cluster.
  *
- * Each size rests for `--rest 30` seconds, is measured at rest for `--seconds 15`, and runs each command `--rounds 5` times. The last size
- * gets `--at-once 20` deployments. The most hosts are watched for `--watch 300` idle seconds; each then runs `--loops 4` busy loops for
- * `--burst 60` seconds. `--watch 0 --burst 0` skips that.
+ * Each size rests for `--rest 30` seconds, is measured at rest for `--seconds 15`, and runs each command
+ * `--rounds 5` times. The last size gets `--at-once 20` deployments. The most hosts are watched for `--watch
+ * 300` idle seconds; each then runs `--loops 4` busy loops for `--burst 60` seconds. `--watch 0 --burst 0`
+ * skips that.
  *
  * The connections between hosts grow with the square of their number.
  *
  * Exit code 1: a command failed.
  *
- * Not measured: callers' traffic, certificates for the domains, and real links and disks. All hosts share this machine's cores.
+ * Not measured: callers' traffic, certificates for the domains, and real links and disks. All hosts share
+ * this machine's cores.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

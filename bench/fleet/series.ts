@@ -1,4 +1,7 @@
-/** The program that measures one series, at the switch of its hosts. Arguments: the series as JSON, and the file for the result. */
+/**
+ * The program that measures one series, at the switch of its hosts. Arguments: the series as JSON, and the
+ * file for the result.
+ */
 import { join } from 'node:path';
 import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';

@@ -1,4 +1,7 @@
-/** Installs the systems that benchmarks compare baton with. They go into baton's cache, and are no dependencies of the package. */
+/**
+ * Installs the systems that benchmarks compare baton with. They go into baton's cache, and are no
+ * dependencies of the package.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,6 @@
-/** The testbed of a benchmark: closed at its end, with a client for the load and with registrations in bulk. */
+/**
+ * The testbed of a benchmark: closed at its end, with a client for the load and with registrations in bulk.
+ */
 import { join } from 'node:path';
 import type { MemberKind } from '../../src/hosting/local/members.ts';
 import { total } from '../../src/hosting/local/metrics.ts';
@@ -150,7 +152,10 @@ export class BenchCluster extends Testbed {
     return this.until('a leader', TIMEOUT_MS, () => this.leader());
   }
 
-  /** Resolves with the leader once all replicas that respond have followed it for a second, so that all of them can vote. */
+  /**
+   * Resolves with the leader once all replicas that respond have followed it for a second, so that all of
+   * them can vote.
+   */
   async untilStable(): Promise<Replica> {
     let [last, sinceMs] = ['', performance.now()];
     await this.until('a stable leader', TIMEOUT_MS, async () => {

@@ -1,4 +1,7 @@
-/** Histograms as SVG, one under the other, on one logarithmic axis of milliseconds; median and 99th percentile are lines. */
+/**
+ * Histograms as SVG, one under the other, on one logarithmic axis of milliseconds; median and 99th percentile
+ * are lines.
+ */
 import { escaped } from './bars.ts';
 import { distribution } from './figures.ts';
 

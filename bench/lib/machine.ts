@@ -1,4 +1,6 @@
-/** The machine of a measurement, and the CPU time and memory of processes. Linux: everything comes from /proc. */
+/**
+ * The machine of a measurement, and the CPU time and memory of processes. Linux: everything comes from /proc.
+ */
 import { readFileSync, realpathSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 import { round } from './figures.ts';

@@ -20,7 +20,8 @@ export interface Bench {
 
 /**
  * Runs a benchmark to its result; Ctrl-C stops its processes.
- * Exit code 0: it was measured, however slow; 1: a result was wrong, such as a failed request, or nothing could be measured; 2: wrong usage.
+ * Exit code 0: it was measured, however slow; 1: a result was wrong, such as a failed request, or nothing
+ * could be measured; 2: wrong usage.
  */
 export async function runBench(name: string, measure: (bench: Bench) => Promise<boolean>): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`${name}: ${line}\n`);

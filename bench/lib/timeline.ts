@@ -1,4 +1,7 @@
-/** Latencies over time as SVG: median and 99th percentile of each second on a logarithmic axis, and marks for what happened. */
+/**
+ * Latencies over time as SVG: median and 99th percentile of each second on a logarithmic axis, and marks for
+ * what happened.
+ */
 import { escaped } from './bars.ts';
 import { distribution } from './figures.ts';
 

@@ -1,4 +1,7 @@
-/** A real OpenTelemetry collector, with the receiver `otlp` and the exporter `file`, must receive every line with its call id and trace id. */
+/**
+ * A real OpenTelemetry collector, with the receiver `otlp` and the exporter `file`, must receive every line
+ * with its call id and trace id.
+ */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

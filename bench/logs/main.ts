@@ -1,9 +1,11 @@
 /**
  * `npm run bench:logs [-- --only PART --json FILE]`: the function logs on a worker's disk.
  *
- *   store  `--mib 1024 --sandboxes 500`: a line survives a flood of ten times the budget and a restart, and the time to find it
+ *   store  `--mib 1024 --sandboxes 500`: a line survives a flood of ten times the budget and a restart, and
+ *          the time to find it
  *   scale  `--mib 1024`: the time and memory of searches in a store of that size, and of ten times that size
- *   cpu    `--before DIR --rounds 7 --seconds 2`: the CPU of a function that logs one line a request, against a built checkout
+ *   cpu    `--before DIR --rounds 7 --seconds 2`: the CPU of a function that logs one line a request, against
+ *          a built checkout
  *   export `--collector PROGRAM`: an OpenTelemetry collector receives the lines, with their trace ids
  *
  * Not measured: several workers, and a page cache that is known to be cold.

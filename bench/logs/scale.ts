@@ -19,7 +19,10 @@ const SEARCHES: Readonly<Record<string, Partial<LogFilter>>> = {
   'call id': { callId: '5c1e0a7d92b34f6688a1c0de' },
 };
 
-/** Or only the smaller store would be read from memory. `iflag=nocache` drops the clean pages of a file (dd(1)). */
+/**
+ * Or only the smaller store would be read from memory. `iflag=nocache` drops the clean pages of a file
+ * (dd(1)).
+ */
 function dropFromPageCache(directory: string): void {
   execFileSync('sync', ['--file-system', directory]);
   const drop = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none'];

@@ -1,4 +1,7 @@
-/** One function writes a line, another floods the worker, and every process restarts. `baton logs` must still find the line. */
+/**
+ * One function writes a line, another floods the worker, and every process restarts. `baton logs` must still
+ * find the line.
+ */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';

@@ -1,6 +1,6 @@
 /**
- * `--functions N`: so many functions are registered in a cluster that has data planes and workers. How long it takes, and what all processes
- * use at rest before and after.
+ * `--functions N`: so many functions are registered in a cluster that has data planes and workers. How long
+ * it takes, and what all processes use at rest before and after.
  */
 import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
@@ -10,7 +10,9 @@ import { CpuMeter, describeMachine, type Machine } from '../lib/machine.ts';
 import type { Bench } from '../lib/program.ts';
 import { table } from '../lib/table.ts';
 
-/** Data planes write their table files, and Node compiles and collects garbage, for a while after a change. */
+/**
+ * Data planes write their table files, and Node compiles and collects garbage, for a while after a change.
+ */
 const CALM_MS = 10_000;
 const REST_MS = 10_000;
 

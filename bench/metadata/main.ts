@@ -1,7 +1,7 @@
 /**
- * `npm run bench:metadata [-- --json FILE --svg FILE --seconds N --rounds N --inside N --profile DIR]`: durable
- * registrations on three replicas, each acknowledged once a majority has it on disk, beside the same disk's own figures.
- * `npm run bench:metadata -- --functions N [--json FILE]`: see functions.ts.
+ * `npm run bench:metadata [-- --json FILE --svg FILE --seconds N --rounds N --inside N --profile DIR]`:
+ * durable registrations on three replicas, each acknowledged once a majority has it on disk, beside the same
+ * disk's own figures. `npm run bench:metadata -- --functions N [--json FILE]`: see functions.ts.
  *
  * Not measured: other hosts, TLS, artifacts (one is shared, and stored before).
  */

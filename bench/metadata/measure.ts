@@ -1,4 +1,7 @@
-/** One load on three replicas: warmed up, timed, with the CPU of every process; repeated if the leader changed. */
+/**
+ * One load on three replicas: warmed up, timed, with the CPU of every process; repeated if the leader
+ * changed.
+ */
 import type { Replica } from '../../src/api/client/client.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import type { BenchCluster } from '../lib/cluster.ts';
@@ -29,8 +32,8 @@ export interface Load {
   readonly warmUpSeconds: number;
   readonly pidOf: (replica: string) => number;
   /**
-   * `series` distinguishes the names of one measurement from another's. A repeated attempt uses the same names again: a cluster cannot hold
-   * the functions of four attempts.
+   * `series` distinguishes the names of one measurement from another's. A repeated attempt uses the same
+   * names again: a cluster cannot hold the functions of four attempts.
    */
   readonly run: (leader: Replica, callers: number, seconds: number, series: string) => Promise<LoadFigures>;
 }
@@ -55,7 +58,8 @@ async function measureOnce(
   bench: Bench,
 ): Promise<Omit<Measured, 'repeats'>> {
   const leader = await cluster.untilStable();
-  // Begins with few callers: with all at once, a cold process on a busy machine stalls for longer than an election timeout.
+  // Begins with few callers: with all at once, a cold process on a busy machine stalls for longer than an
+  // election timeout.
   const few = Math.ceil(callers / 16);
   await run(leader, few, warmUpSeconds / 2, `${label}-warm`);
   await run(leader, callers, warmUpSeconds / 2, `${label}-warm`);

@@ -27,7 +27,10 @@ export interface Round {
 }
 
 const GRPC_CALLERS = 64;
-/** Warm-up in processes that have just started. It is not longer inside the leader, because the number of names in a cluster is bounded. */
+/**
+ * Warm-up in processes that have just started. It is not longer inside the leader, because the number of
+ * names in a cluster is bounded.
+ */
 const GRPC_WARM_UP_SECONDS = 12;
 const INSIDE_WARM_UP_SECONDS = 4;
 const WARM_UP_AGAIN_SECONDS = 2;

@@ -1,7 +1,7 @@
 /**
- * One replica that is controlled by its parent process: the roles, adapters and configuration file of `baton control-plane`, and
- * beside them, in the same process, a generator of registrations and a way to hold the thread. Production code has neither.
- * Started with `fork`; ends when its parent does.
+ * One replica that is controlled by its parent process: the roles, adapters and configuration file of `baton
+ * control-plane`, and beside them, in the same process, a generator of registrations and a way to hold the
+ * thread. Production code has neither. Started with `fork`; ends when its parent does.
  *
  * Registrations go to the leader's service layer directly, to measure them without gRPC.
  */

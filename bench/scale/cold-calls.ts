@@ -1,4 +1,6 @@
-/** Cold calls, one each 25 ms and each to the next function: the effect of a failover on a client, by stage. */
+/**
+ * Cold calls, one each 25 ms and each to the next function: the effect of a failover on a client, by stage.
+ */
 import { call } from '../../cluster/testbed/request.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -65,7 +67,8 @@ export class ColdCalls {
 }
 
 /**
- * Milliseconds after the new leader's no-op was applied. Unknown stages are left out; all of them, if a later term has begun since.
+ * Milliseconds after the new leader's no-op was applied. Unknown stages are left out; all of them, if a later
+ * term has begun since.
  *
  *   seen      this benchmark saw that it leads: from here `firstPlacementMs` counts
  *   sent      the call that was answered first (before the win: below 0)

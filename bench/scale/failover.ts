@@ -1,6 +1,7 @@
 /**
- * The leader is killed. Cold calls continue, each to a function without a sandbox, and the other replicas are polled for the leader and its
- * state. All times are of the machine's monotonic clock; those of this process are late by one poll at most.
+ * The leader is killed. Cold calls continue, each to a function without a sandbox, and the other replicas are
+ * polled for the leader and its state. All times are of the machine's monotonic clock; those of this process
+ * are late by one poll at most.
  */
 import { systemClock } from '../../src/os/clock.ts';
 import { assert } from '../../src/lib/assert.ts';
@@ -23,7 +24,10 @@ export interface FailoverFigures {
   /** From there to the first answer of a function that had no sandbox. */
   readonly firstPlacementMs: number;
   readonly firstPlacementStages: PlacementStages;
-  /** The longest that each kept a small request waiting, from the kill until half a second after the win; `bench`: that its own loop stood still. */
+  /**
+   * The longest that each kept a small request waiting, from the kill until half a second after the win;
+   * `bench`: that its own loop stood still.
+   */
   readonly longestWaitMs: Readonly<Record<'leader' | 'dataPlane' | 'bench', number>>;
   /** From there to the end of reconstruction. */
   readonly closedMs: number;
@@ -105,7 +109,10 @@ export async function killLeader(fleet: Fleet, bench: Bench): Promise<FailoverFi
   };
 }
 
-/** Otherwise the data plane would serve its very first request in the failover. @returns the number of calls */
+/**
+ * Otherwise the data plane would serve its very first request in the failover.
+ * @returns the number of calls
+ */
 async function warmUp(fleet: Fleet): Promise<number> {
   const calls = new ColdCalls(fleet, 0);
   await sleep(systemClock, WARM_UP_MS);
@@ -119,7 +126,10 @@ async function countLosses(fleet: Fleet): Promise<number> {
   return LOSSES.reduce((sum, kind) => sum + total(metrics, `baton_leader_events_total{kind="${kind}"}`), 0);
 }
 
-/** Resolves with the address of the replica whose metrics have reached these values; the first leads, while it does. `everyMs` of the share that is missing. */
+/**
+ * Resolves with the address of the replica whose metrics have reached these values; the first leads, while it
+ * does. `everyMs` of the share that is missing.
+ */
 function untilMetrics(
   fleet: Fleet,
   replicas: readonly string[],

@@ -1,10 +1,12 @@
 /**
- * `npm run bench:scale [-- --workers 5000 --sandboxes 100000 --rounds 3 --before DIR --alone --json FILE]`: three replicas and one data plane
- * over a real NATS server, and thousands of workers (the production role with simulated sandboxes) in one process. It measures their cost for
- * the leader for `--seconds`, and then kills the leader. Each turn has a new cluster, and the figures are medians.
+ * `npm run bench:scale [-- --workers 5000 --sandboxes 100000 --rounds 3 --before DIR --alone --json FILE]`:
+ * three replicas and one data plane over a real NATS server, and thousands of workers (the production role
+ * with simulated sandboxes) in one process. It measures their cost for the leader for `--seconds`, and then
+ * kills the leader. Each turn has a new cluster, and the figures are medians.
  *
- * The turns alternate with the previous release, which is built from this repository's history. `--before` names another built checkout, and `--alone`
- * compares with none. `--curve` measures smaller fleets of this build first, with as many sandboxes a worker, and `--svg FILE` draws them.
+ * The turns alternate with the previous release, which is built from this repository's history. `--before`
+ * names another built checkout, and `--alone` compares with none. `--curve` measures smaller fleets of this
+ * build first, with as many sandboxes a worker, and `--svg FILE` draws them.
  */
 import { writeFileSync } from 'node:fs';
 import { batonProgram } from '../../src/hosting/package-root.ts';

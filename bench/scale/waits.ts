@@ -1,4 +1,7 @@
-/** How long a process blocks its event loop: the slowest of many small requests that are sent to it one after the other. */
+/**
+ * How long a process blocks its event loop: the slowest of many small requests that are sent to it one after
+ * the other.
+ */
 import { Agent } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { call } from '../../cluster/testbed/request.ts';

@@ -1,6 +1,7 @@
 /**
- * `npm run bench:split [-- --requests 20000 --rate 300 --percent 10 --seed 1 --json FILE]`: the traffic of a function is split between two
- * revisions, first with both warm, then with the smaller one at zero when the requests begin.
+ * `npm run bench:split [-- --requests 20000 --rate 300 --percent 10 --seed 1 --json FILE]`: the traffic of a
+ * function is split between two revisions, first with both warm, then with the smaller one at zero when the
+ * requests begin.
  *
  * Exit code 1: a request failed, or a share of the answers is more than one percentage point off.
  */

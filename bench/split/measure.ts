@@ -1,4 +1,6 @@
-/** A function whose traffic is split between two revisions: which share of the answers the smaller one gives. */
+/**
+ * A function whose traffic is split between two revisions: which share of the answers the smaller one gives.
+ */
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { until } from '../../src/lib/waiting.ts';

@@ -1,9 +1,10 @@
 /**
- * `npm run bench:stability [-- --minutes N --json FILE]`: three replicas under warm traffic, all cores filled by other work.
- * Counted: terms that rise with no fault. Then the leader's control loop is held for a second, and must lose leadership.
+ * `npm run bench:stability [-- --minutes N --json FILE]`: three replicas under warm traffic, all cores filled
+ * by other work. Counted: terms that rise with no fault. Then the leader's control loop is held for a second,
+ * and must lose leadership.
  *
- * These replicas have no keep-alive thread (docs/internals/adr/0052-work-cannot-end-a-term.md), so the election timeout replaces a
- * blocked leader.
+ * These replicas have no keep-alive thread (docs/internals/adr/0052-work-cannot-end-a-term.md), so the
+ * election timeout replaces a blocked leader.
  */
 import { writable } from '../../cluster/result-file.ts';
 import type { Sample } from '../../cluster/testbed/load.ts';
@@ -41,7 +42,8 @@ await runBench('bench:stability', async (bench) => {
   await traffic.stop();
   const failed = samples.filter(({ failure }) => failure !== '').length;
 
-  // The machine is still saturated. Replicas that can be blocked replace the cluster's own; their first election does not count.
+  // The machine is still saturated. Replicas that can be blocked replace the cluster's own; their first
+  // election does not count.
   const processes = await ReplicaProcesses.takeOver(cluster);
   bench.atEnd(() => processes.close());
   const blocked = await blockLeader(cluster, processes);

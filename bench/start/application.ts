@@ -1,4 +1,7 @@
-/** A small real application, Hono with zod, whose bundle has 0.8 MB. The same kind of server runs under plain Node as its baseline. */
+/**
+ * A small real application, Hono with zod, whose bundle has 0.8 MB. The same kind of server runs under plain
+ * Node as its baseline.
+ */
 import { mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -35,7 +38,10 @@ export async function underPlainNode(handler: string): Promise<Pick<Subject, 'by
   return cachingNode(outfile);
 }
 
-/** The server is killed, so it writes its cache right after its load. Node 20 has none. @param server takes its port as an argument */
+/**
+ * The server is killed, so it writes its cache right after its load. Node 20 has none.
+ * @param server takes its port as an argument
+ */
 export function cachingNode(server: string): Pick<Subject, 'byHand'> {
   const loader = `${server}.cached.cjs`;
   writeFileSync(

@@ -1,12 +1,14 @@
 /**
- * `npm run bench:start [-- --rounds 30 --warm-up 20 --paused 200 --idle 0 --only PART --before DIR --tls --json FILE --svg FILE]`: from zero to the first byte
- * through a data plane. `starts`: one start at a time, beside the same programs started by hand; a round has one start of each kind.
- * `resumes`: JavaScript, FastAPI and a Go image, booted, resumed and warm; then `--paused` functions that are resumed at once.
- * `application`: the first and a repeated start of Hono with zod. With `--before DIR` only this part runs, also on the built checkout in `DIR`.
- * `program`, only if it is named: Express without baton, with and without a compile cache. `--idle` sandboxes run on the worker meanwhile.
+ * `npm run bench:start [-- --rounds 30 --warm-up 20 --paused 200 --idle 0 --only PART --before DIR --tls
+ * --json FILE --svg FILE]`: from zero to the first byte through a data plane. `starts`: one start at a time,
+ * beside the same programs started by hand; a round has one start of each kind. `resumes`: JavaScript,
+ * FastAPI and a Go image, booted, resumed and warm; then `--paused` functions that are resumed at once.
+ * `application`: the first and a repeated start of Hono with zod. With `--before DIR` only this part runs,
+ * also on the built checkout in `DIR`. `program`, only if it is named: Express without baton, with and
+ * without a compile cache. `--idle` sandboxes run on the worker meanwhile.
  *
- * It needs root, `busybox`, `skopeo` and `umoci`. The baselines use no TLS. Node's baseline includes its boot, so compare it with
- * the start without a stem cell.
+ * It needs root, `busybox`, `skopeo` and `umoci`. The baselines use no TLS. Node's baseline includes its
+ * boot, so compare it with the start without a stem cell.
  *
  * Exit code 1: a start or a resume failed, or this host has no jails.
  *

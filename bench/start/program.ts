@@ -1,4 +1,7 @@
-/** The most that a compile cache could save a program: an Express server under plain Node, with and without one. It needs npm's registry. */
+/**
+ * The most that a compile cache could save a program: an Express server under plain Node, with and without
+ * one. It needs npm's registry.
+ */
 import { execSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** The first start of a real application on a worker, and a repeated one. Each build has its own cluster, and they take turns. */
+/**
+ * The first start of a real application on a worker, and a repeated one. Each build has its own cluster, and
+ * they take turns.
+ */
 import { SHORT_LIVED } from '../burst/bursts.ts';
 import type { Panel } from '../lib/bars.ts';
 import { median, round } from '../lib/figures.ts';

@@ -1,4 +1,6 @@
-/** What is started: a JavaScript function and an image with BusyBox' static server, and the same two by hand. */
+/**
+ * What is started: a JavaScript function and an image with BusyBox' static server, and the same two by hand.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

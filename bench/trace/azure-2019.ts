@@ -1,9 +1,10 @@
 /**
- * The format of the Azure Functions trace of 2019: a file is a day, a row a function, with its invocations in each minute. Other files have
- * percentiles of its execution time, and of the memory of its application or of itself.
+ * The format of the Azure Functions trace of 2019: a file is a day, a row a function, with its invocations in
+ * each minute. Other files have percentiles of its execution time, and of the memory of its application or of
+ * itself.
  *
- * The trace does not say when in a minute an invocation began, and how long each one took: both are drawn, with the given seed. Only the
- * invocations of a timer are evenly spaced, from the beginning of the minute.
+ * The trace does not say when in a minute an invocation began, and how long each one took: both are drawn,
+ * with the given seed. Only the invocations of a timer are evenly spaced, from the beginning of the minute.
  */
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -125,7 +126,10 @@ async function readMemory(paths: readonly string[]): Promise<ReadonlyMap<string,
   return readFirst(paths, [...APP, MEMORY], (row) => row.number(MEMORY));
 }
 
-/** By function, or by application where there is no column of functions. Of several days the first that knows it counts. */
+/**
+ * By function, or by application where there is no column of functions. Of several days the first that knows
+ * it counts.
+ */
 async function readFirst<T>(
   paths: readonly string[],
   needed: readonly string[],

@@ -1,4 +1,7 @@
-/** The format of the Azure Functions trace of 2021: a row is an invocation, with its end and its duration in seconds. */
+/**
+ * The format of the Azure Functions trace of 2021: a row is an invocation, with its end and its duration in
+ * seconds.
+ */
 import { CsvFile } from './csv.ts';
 import {
   byStart,

@@ -1,4 +1,7 @@
-/** The cluster that a trace is replayed against: real processes, and simulated sandboxes that are busy for as long as a request says. */
+/**
+ * The cluster that a trace is replayed against: real processes, and simulated sandboxes that are busy for as
+ * long as a request says.
+ */
 import { BenchCluster } from '../lib/cluster.ts';
 import type { Bench } from '../lib/program.ts';
 import type { Needs } from './trace.ts';
@@ -9,10 +12,16 @@ const ROOM = 2;
 /** Of functions whose trace does not say. */
 export const MEMORY_MIB = 128;
 export const CPU_MILLIS = 10;
-/** What a function may take beyond the longest execution, and a request beyond its function: longer than it may wait in a queue. */
+/**
+ * What a function may take beyond the longest execution, and a request beyond its function: longer than it
+ * may wait in a queue.
+ */
 export const SLACK_MS = 60_000;
 
-/** Three replicas, two data planes, one NATS server, and simulated workers with room for all that the trace needs. With TLS, each has an entry. */
+/**
+ * Three replicas, two data planes, one NATS server, and simulated workers with room for all that the trace
+ * needs. With TLS, each has an entry.
+ */
 export function openTraceCluster(
   bench: Bench,
   { sandboxes, memoryMiB, longestMs }: Needs,

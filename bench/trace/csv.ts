@@ -1,6 +1,6 @@
 /**
- * Rows of CSV files as they come from spreadsheets and data tools: UTF-8 or UTF-16, any line ends, quotes or none, columns in any order and
- * more of them than are asked for. Errors name file, line and column.
+ * Rows of CSV files as they come from spreadsheets and data tools: UTF-8 or UTF-16, any line ends, quotes or
+ * none, columns in any order and more of them than are asked for. Errors name file, line and column.
  */
 import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';

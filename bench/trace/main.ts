@@ -1,16 +1,19 @@
 /**
- * `npm run bench:trace [-- --synthetic 500 --minutes 5 --rate 60 --seed 1 --tls --json FILE --svg FILE]`: replays a trace of invocations in an
- * open loop. Each keeps a simulated sandbox busy for its execution time, alone unless `--concurrency` allows more (0: any number).
+ * `npm run bench:trace [-- --synthetic 500 --minutes 5 --rate 60 --seed 1 --tls --json FILE --svg FILE]`:
+ * replays a trace of invocations in an open loop. Each keeps a simulated sandbox busy for its execution time,
+ * alone unless `--concurrency` allows more (0: any number).
  *
  * Instead of `--synthetic`, files in the formats of the Azure Functions traces, each option once a file:
  *
  *   --trace FILE                                          2021: a row is an invocation
  *   --invocations FILE --durations FILE [--memory FILE]   2019: counts per minute, and percentiles
  *   --from 600                                            begins at this minute
- *   --functions 500 --rate 200                            samples at most so many functions, and invocations a second
+ *   --functions 500 --rate 200                            samples at most so many functions, and invocations
+ *                                                         a second
  *
- * `--real [--boot-ms 1000 --memory-mib 2048]` replays it with real sandboxes in jails, on two clusters at once: one stops idle sandboxes, and
- * one pauses them. The defaults are then 100 functions, 20 invocations a second, and no concurrency limit.
+ * `--real [--boot-ms 1000 --memory-mib 2048]` replays it with real sandboxes in jails, on two clusters at
+ * once: one stops idle sandboxes, and one pauses them. The defaults are then 100 functions, 20 invocations a
+ * second, and no concurrency limit.
  *
  * `--paper DIR` is the experiment of Dirigent's paper, in real jails (paper/experiment.ts):
  *
@@ -18,13 +21,15 @@
  *   --handlers                  JavaScript handlers instead of an image
  *   --workers 4                 all on this machine
  *   --longest-ms 55000          longer calls are cut to this
- *   --burst                     measures the burst from zero instead: by default 30 s, with one worker and calls of at most 8 s
+ *   --burst                     measures the burst from zero instead: by default 30 s, with one worker and
+ *                               calls of at most 8 s
  *   --kills 3                   of the leader, after the warm-up
  *   --sandboxes 160             the room of all workers together
  *   --grace-ms 30000            the functions' `scaleToZeroGraceMs`
  *   --before DIR                then repeats it with the build in that checkout
  *
- * Exit code 1: an invocation failed, with `--paper` after the warm-up. With `--real` also: the paused sandboxes exceeded their memory.
+ * Exit code 1: an invocation failed, with `--paper` after the warm-up. With `--real` also: the paused
+ * sandboxes exceeded their memory.
  *
  * Not measured: functions that use CPU, other hosts.
  */

@@ -26,7 +26,10 @@ export interface TraceTotals {
   readonly functions: number;
   readonly sent: number;
   readonly failed: number;
-  /** Each function's mean scheduling latency, warm and cold together: the measure of Dirigent's paper (plot_azure_500.py of its artifact). */
+  /**
+   * Each function's mean scheduling latency, warm and cold together: the measure of Dirigent's paper
+   * (plot_azure_500.py of its artifact).
+   */
   readonly perFunctionSchedulingMs: Distribution;
   /** Due in a second. */
   readonly perSecond: number;

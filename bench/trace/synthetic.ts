@@ -1,6 +1,7 @@
 /**
- * A trace in the shape of Azure's ("Serverless in the Wild", ATC '20): few functions get most invocations, and a function is called at random,
- * by a timer, or in bursts. Execution times and memory follow the distributions that the paper fits.
+ * A trace in the shape of Azure's ("Serverless in the Wild", ATC '20): few functions get most invocations,
+ * and a function is called at random, by a timer, or in bursts. Execution times and memory follow the
+ * distributions that the paper fits.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import { byStart, type Invocation, type Trace, type TracedFunction } from './trace.ts';

@@ -32,12 +32,15 @@ export interface Sampling {
   readonly lastsMs: number;
 }
 
-/** Which functions of a trace are replayed, by their numbers of invocations: decided before a reader makes invocations of millions. */
+/**
+ * Which functions of a trace are replayed, by their numbers of invocations: decided before a reader makes
+ * invocations of millions.
+ */
 export type Pick = (counts: ReadonlyMap<TracedFunction, number>) => ReadonlySet<TracedFunction>;
 
 /**
- * A sample has whole functions, so that each keeps its pattern: they are taken in random order, and one whose invocations would exceed the
- * rate is left out.
+ * A sample has whole functions, so that each keeps its pattern: they are taken in random order, and one whose
+ * invocations would exceed the rate is left out.
  */
 export function sampler({ functions, perSecond, lastsMs }: Sampling, random: Prng): Pick {
   return (counts) => {

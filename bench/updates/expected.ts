@@ -1,20 +1,28 @@
 /**
  * Which revisions may answer a request while their traffic is changed by one command after the other.
  *
- *   - a request that is sent after a command has returned is answered by a revision that has traffic by that command;
- *   - a request that is sent, or not answered yet, while a command is under way is answered by a revision of before or after;
+ *   - a request that is sent after a command has returned is answered by a revision that has traffic by that
+ *     command;
+ *   - a request that is sent, or not answered yet, while a command is under way is answered by a revision of
+ *     before or after;
  *   - a command that names data planes that do not follow counts as under way until a later one names none.
  */
 import { assert } from '../../src/lib/assert.ts';
 
-/** The commands that may decide who answers a request: from the last that had returned to the last that had begun. */
+/**
+ * The commands that may decide who answers a request: from the last that had returned to the last that had
+ * begun.
+ */
 export interface Span {
   readonly from: number;
   readonly to: number;
 }
 
 export class ExpectedAnswers {
-  /** What the revisions with traffic answer: as created, then by each command; undefined while it is under way. */
+  /**
+   * What the revisions with traffic answer: as created, then by each command; undefined while it is under
+   * way.
+   */
   readonly #texts: (readonly string[] | undefined)[];
   #returned = 0;
 

@@ -1,4 +1,7 @@
-/** A function whose every revision answers with a text of its own: changed through the public API, called through all data planes. */
+/**
+ * A function whose every revision answers with a text of its own: changed through the public API, called
+ * through all data planes.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

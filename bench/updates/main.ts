@@ -1,7 +1,8 @@
 /**
- * `npm run bench:updates [-- --seconds 120 --rate 300 --deployments 20 --rollbacks 10 --traffic 20 --seed 1 --json FILE --svg FILE]`:
- * one warm function under open-loop load through two data planes, while it is deployed, rolled back and its traffic changed. The same
- * load without changes comes half before and half after, so that a machine that changes its pace favours neither.
+ * `npm run bench:updates [-- --seconds 120 --rate 300 --deployments 20 --rollbacks 10 --traffic 20 --seed 1
+ * --json FILE --svg FILE]`: one warm function under open-loop load through two data planes, while it is
+ * deployed, rolled back and its traffic changed. The same load without changes comes half before and half
+ * after, so that a machine that changes its pace favours neither.
  *
  * Exit code 1: a request failed, or was answered by a revision that had no traffic any more.
  *

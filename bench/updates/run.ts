@@ -42,7 +42,8 @@ export interface Run {
 }
 
 /**
- * The same seed makes the same requests and changes at the same times. Where the changes take longer than the requests, those begin again.
+ * The same seed makes the same requests and changes at the same times. Where the changes take longer than the
+ * requests, those begin again.
  * @throws BatonError as a command threw it
  */
 export async function runUpdates(fn: VersionedFunction, options: RunOptions): Promise<Run> {

@@ -1,4 +1,7 @@
-/** The CPU per request that routes and access rules add to a data plane, and that they add for a function without any. */
+/**
+ * The CPU per request that routes and access rules add to a data plane, and that they add for a function
+ * without any.
+ */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

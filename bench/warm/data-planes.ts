@@ -1,6 +1,6 @@
 /**
- * HTTPS requests to one port of a host with one data plane, and of a host with three. Each data plane gets a third of a core, so that a small
- * machine shows how they scale. It needs root, for the cgroups.
+ * HTTPS requests to one port of a host with one data plane, and of a host with three. Each data plane gets a
+ * third of a core, so that a small machine shows how they scale. It needs root, for the cgroups.
  */
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';

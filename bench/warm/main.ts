@@ -1,24 +1,27 @@
 /**
- * `npm run bench:warm [-- --rounds 5 --seconds 3 --warm-up 30 --json FILE --svg FILE]`: warm invocations beside nginx, haproxy and a plain
- * proxy of `node:http` and undici, all before the same upstream, one after the other in each round. Figures are medians over the rounds.
- * Where the host has jails, a second cluster has that upstream in one. A second part measures routes and access rules (access.ts), against
- * another built checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts).
- * A fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too (whole.ts).
- * A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts).
- * A sixth measures the cost of TLS between a data plane and a worker (tls.ts). A seventh compares one data plane with three on a port (data-planes.ts).
- * An eighth takes the path of a browser, beside Caddy (browser/measure.ts).
- * A ninth compares a static site with Caddy and nginx (site.ts), which it installs with micromamba if they are missing.
- * `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls`, `data-planes`, `browser` or `site` runs one part; `--routes N` shrinks the second.
+ * `npm run bench:warm [-- --rounds 5 --seconds 3 --warm-up 30 --json FILE --svg FILE]`: warm invocations
+ * beside nginx, haproxy and a plain proxy of `node:http` and undici, all before the same upstream, one after
+ * the other in each round. Figures are medians over the rounds. Where the host has jails, a second cluster
+ * has that upstream in one. A second part measures routes and access rules (access.ts), against another built
+ * checkout with `--before DIR`. A third measures records, metrics and tracing in the same way (tracing.ts). A
+ * fourth measures a whole request to a jailed handler, with and without TLS, and with `--before` too
+ * (whole.ts). A fifth compares the runtime of handlers with Hono's Node server (runtime/measure.ts). A sixth
+ * measures the cost of TLS between a data plane and a worker (tls.ts). A seventh compares one data plane with
+ * three on a port (data-planes.ts). An eighth takes the path of a browser, beside Caddy (browser/measure.ts).
+ * A ninth compares a static site with Caddy and nginx (site.ts), which it installs with micromamba if they
+ * are missing. `--only proxies`, `access`, `tracing`, `whole`, `runtime`, `tls`, `data-planes`, `browser` or
+ * `site` runs one part; `--routes N` shrinks the second.
  *
- * The parts run `wrk` with 32 connections, and need `nginx`, `haproxy` and root for jails. `browser` needs `h2load` and `caddy`; its
- * hosts are network namespaces, between which baton encrypts and Caddy does not. Node keeps optimizing for up to a minute, so a
- * shorter `--warm-up` gives worse ratios. Rates vary by up to a third between runs, and CPU times less.
+ * The parts run `wrk` with 32 connections, and need `nginx`, `haproxy` and root for jails. `browser` needs
+ * `h2load` and `caddy`; its hosts are network namespaces, between which baton encrypts and Caddy does not.
+ * Node keeps optimizing for up to a minute, so a shorter `--warm-up` gives worse ratios. Rates vary by up to
+ * a third between runs, and CPU times less.
  *
- * The proxy is limited by its one thread. The kernel and Node's runtime take more of it than baton's JavaScript, and the two writes
- * of a request are its only large costs. The runtime of handlers does more than Hono's server: it tracks the call id, the open
- * requests and the caller's disconnect, and builds `ctx`. It also writes each response at once, so that no finished response waits
- * for another handler.
- * A handler that uses `fetch`, a stream or `signal` also loads Node's classes for them, once.
+ * The proxy is limited by its one thread. The kernel and Node's runtime take more of it than baton's
+ * JavaScript, and the two writes of a request are its only large costs. The runtime of handlers does more
+ * than Hono's server: it tracks the call id, the open requests and the caller's disconnect, and builds `ctx`.
+ * It also writes each response at once, so that no finished response waits for another handler. A handler
+ * that uses `fetch`, a stream or `signal` also loads Node's classes for them, once.
  *
  * Exit code 1: a request failed.
  *

@@ -1,4 +1,7 @@
-/** `node plain-proxy.js PORT UPSTREAM`: the least that a proxy of `node:http` and undici does: it passes everything on and checks nothing. */
+/**
+ * `node plain-proxy.js PORT UPSTREAM`: the least that a proxy of `node:http` and undici does: it passes
+ * everything on and checks nothing.
+ */
 import { createServer } from 'node:http';
 import { Pool } from 'undici';
 

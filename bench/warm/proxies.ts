@@ -1,4 +1,7 @@
-/** The proxies that baton is compared with: each in front of the same upstream, with one thread, as a data plane has. */
+/**
+ * The proxies that baton is compared with: each in front of the same upstream, with one thread, as a data
+ * plane has.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** A static site in a jail, beside Caddy's `file_server` and nginx, which send the same files from the disk. */
+/**
+ * A static site in a jail, beside Caddy's `file_server` and nginx, which send the same files from the disk.
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -145,7 +145,9 @@ export class Site {
     return { value, failed: failed + failedStarts };
   }
 
-  /** The warm p99 in milliseconds, while another function's caller has stopped reading its response of 1 GiB. */
+  /**
+   * The warm p99 in milliseconds, while another function's caller has stopped reading its response of 1 GiB.
+   */
   async besideStalledDownload(seconds: number): Promise<Turn> {
     const socket = await this.#beginDownload();
     try {

@@ -1,6 +1,6 @@
 /**
- * The cost of TLS between a data plane and a worker. Two clusters with jails, one with TLS and one without, take turns at each load. Callers
- * use plain HTTP in both.
+ * The cost of TLS between a data plane and a worker. Two clusters with jails, one with TLS and one without,
+ * take turns at each load. Callers use plain HTTP in both.
  */
 import { join } from 'node:path';
 import { median } from '../lib/figures.ts';
@@ -15,7 +15,9 @@ interface Comparison {
   readonly run: (site: Site, seconds: number) => Promise<Turn>;
 }
 
-/** In a shorter turn, a single pause of 20 ms delays more than one request in a hundred, and decides the p99. */
+/**
+ * In a shorter turn, a single pause of 20 ms delays more than one request in a hundred, and decides the p99.
+ */
 const P99_SECONDS = 8;
 
 const COMPARISONS: readonly Comparison[] = [

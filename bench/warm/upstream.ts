@@ -1,4 +1,7 @@
-/** What every proxy of the comparison calls: an nginx that runs as a program in a sandbox, and answers bodies of given sizes. */
+/**
+ * What every proxy of the comparison calls: an nginx that runs as a program in a sandbox, and answers bodies
+ * of given sizes.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterView } from '../../src/hosting/local/local-cluster.ts';

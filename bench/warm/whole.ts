@@ -1,4 +1,7 @@
-/** A whole request to a handler in a jail, with the CPU of each process, beside nginx in front of Hono's Node server. */
+/**
+ * A whole request to a handler in a jail, with the CPU of each process, beside nginx in front of Hono's Node
+ * server.
+ */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/hosting/ports.ts';

@@ -1,4 +1,7 @@
-/** One function for each way in which a worker stores code: a small archive, parts with a package, and an image. */
+/**
+ * One function for each way in which a worker stores code: a small archive, parts with a package, and an
+ * image.
+ */
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** A NATS server leads JetStream and the queue's stream, returns all acknowledged calls, and stores a new one. */
+/**
+ * A NATS server leads JetStream and the queue's stream, returns all acknowledged calls, and stores a new one.
+ */
 import { randomBytes } from 'node:crypto';
 import type { NatsConnection } from 'nats';
 import { natsConfOf } from '../../src/hosting/host/agent/documents.ts';

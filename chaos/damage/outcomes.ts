@@ -4,8 +4,8 @@ import { DAMAGES, type Damage } from './files.ts';
 
 /**
  * `harmless`: the process works without replacing that file. `repaired`: it works, and has replaced the file.
- * `named`: it works after the command in its log or in the status. `exception`: the guarantees name it, and the manual's repair works.
- * `absent`: no file of that kind was left to damage.
+ * `named`: it works after the command in its log or in the status. `exception`: the guarantees name it, and
+ * the manual's repair works. `absent`: no file of that kind was left to damage.
  */
 export type Outcome = 'harmless' | 'repaired' | 'named' | 'exception' | 'absent' | 'FAILED';
 

@@ -1,4 +1,7 @@
-/** Damages the files of one process: it is ended, one file is damaged, and it is started and must use its files. */
+/**
+ * Damages the files of one process: it is ended, one file is damaged, and it is started and must use its
+ * files.
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

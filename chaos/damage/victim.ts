@@ -28,7 +28,8 @@ export class Victim {
 
   /** It stays down until {@link start}. */
   async end(ending: Ending): Promise<void> {
-    // The supervisor would stop NATS through its lame duck mode, which takes eight seconds. The process may have exited already.
+    // The supervisor would stop NATS through its lame duck mode, which takes eight seconds. The process may
+    // have exited already.
     await this.host.signalGroup(this.unit, ending === 'killed' ? 'KILL' : 'INT').catch(() => undefined);
     await this.#services.stop(this.unit);
   }

@@ -1,8 +1,10 @@
 /**
- * Callers that read, write and delete keys of a store through functions, for the chaos suite and the simulator.
+ * Callers that read, write and delete keys of a store through functions, for the chaos suite and the
+ * simulator.
  *
- * Each caller has a key of its own, and sends one request at a time: PUT and DELETE may run twice before their response, which a second
- * writer would notice. It stops after a few requests, so that no later write hides an attempt that runs late.
+ * Each caller has a key of its own, and sends one request at a time: PUT and DELETE may run twice before
+ * their response, which a second writer would notice. It stops after a few requests, so that no later write
+ * hides an attempt that runs late.
  */
 import {
   AUDITOR,
@@ -32,7 +34,10 @@ export type SendKeyRequest = (request: KeyRequest, turn: number) => Promise<KeyR
 /** A request without a body has its value in the path. Data planes repeat such requests more readily. */
 type Step = Method | 'PUT without a body' | 'POST without a body';
 
-/** A fault usually hits the first step. The last is a POST, after which a late run of any write changes the value. */
+/**
+ * A fault usually hits the first step. The last is a POST, after which a late run of any write changes the
+ * value.
+ */
 const SCRIPTS: readonly (readonly Step[])[] = [
   ['DELETE', 'PUT', 'GET', 'POST'],
   ['PUT without a body', 'GET', 'POST without a body'],
@@ -98,13 +103,19 @@ export class KeyCallers {
     }
   }
 
-  /** The checker takes operations that touch for concurrent, and virtual time does not pass between a response and the next request. */
+  /**
+   * The checker takes operations that touch for concurrent, and virtual time does not pass between a response
+   * and the next request.
+   */
   #timeAfter(history: readonly KeyOperation[]): number {
     const returns = history.map(({ returnMs }) => returnMs).filter(Number.isFinite);
     return Math.max(this.#now(), ...returns) + 0.001;
   }
 
-  /** Ends each history with the key's present value. Call it when no caller is open, and all paused processes have continued. */
+  /**
+   * Ends each history with the key's present value. Call it when no caller is open, and all paused processes
+   * have continued.
+   */
   judge(): EffectsVerdict {
     const histories = new Map<string, KeyOperation[]>();
     for (const [key, history] of this.#histories) {

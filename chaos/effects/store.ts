@@ -1,4 +1,6 @@
-/** The store that the functions of the check of effects use. It is outside the cluster, and no fault hits it. */
+/**
+ * The store that the functions of the check of effects use. It is outside the cluster, and no fault hits it.
+ */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -42,7 +44,8 @@ export class StoreServer extends KeyStore {
   }
 
   /**
-   * The source of a handler that passes its request on. One run in four is slow, so that a first attempt can outlast a second one.
+   * The source of a handler that passes its request on. One run in four is slow, so that a first attempt can
+   * outlast a second one.
    * @param slowMs the duration of a slow run
    */
   handler(slowMs: number): string {

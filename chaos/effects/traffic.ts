@@ -1,9 +1,11 @@
 /**
- * The check of effects on a local cluster: two functions, with and without a concurrency limit, and a steady flow of callers.
+ * The check of effects on a local cluster: two functions, with and without a concurrency limit, and a steady
+ * flow of callers.
  *
- * PUT sets a value, DELETE removes it, and POST appends to it. Each caller sends up to four requests, and a burst of callers starts with
- * each fault. After the last repair, every key is read from the store. At least half of all requests must succeed. The check runs in the
- * scenarios whose plan has `hasStore`, and with whole hosts, except in `host-parts`.
+ * PUT sets a value, DELETE removes it, and POST appends to it. Each caller sends up to four requests, and a
+ * burst of callers starts with each fault. After the last repair, every key is read from the store. At least
+ * half of all requests must succeed. The check runs in the scenarios whose plan has `hasStore`, and with
+ * whole hosts, except in `host-parts`.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -70,7 +72,10 @@ export class KeyTraffic {
     return this.#callers.judge();
   }
 
-  /** Like a balancer, it passes over a data plane that refuses the connection, and so has not received the request. */
+  /**
+   * Like a balancer, it passes over a data plane that refuses the connection, and so has not received the
+   * request.
+   */
   readonly #send: SendKeyRequest = async (keyRequest, turn) => {
     const send = this.#usesHttp2() ? this.#overHttp2 : this.#overHttp1;
     const response = await send(keyRequest, turn);

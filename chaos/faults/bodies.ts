@@ -1,6 +1,6 @@
 /**
- * A body that is far larger than any process' memory is sent and echoed at the same time. The echo must have the same length, and no
- * process may buffer it.
+ * A body that is far larger than any process' memory is sent and echoed at the same time. The echo must have
+ * the same length, and no process may buffer it.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

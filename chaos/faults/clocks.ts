@@ -1,6 +1,6 @@
 /**
- * Wall clocks that are wrong, and jump. libfaketime shows a process a shifted time and reads the offset from a file each second. Monotonic
- * clocks are right: decisions may depend on them alone.
+ * Wall clocks that are wrong, and jump. libfaketime shows a process a shifted time and reads the offset from
+ * a file each second. Monotonic clocks are right: decisions may depend on them alone.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,10 @@ const SLACK_MS = 60_000;
 const ANSWER_MS = 500;
 const ORDER_TIMEOUT_MS = 2_000;
 
-/** Restarts a process with its clock hours wrong, lets the clock jump to the opposite error, and restarts it with the right time. */
+/**
+ * Restarts a process with its clock hours wrong, lets the clock jump to the opposite error, and restarts it
+ * with the right time.
+ */
 export async function skewClock(play: Play, id: string, preload: string, random: Prng): Promise<void> {
   const { stage } = play;
   const file = join(stage.directory, `${id}.clock`);

@@ -1,6 +1,7 @@
 /**
  * Limits the CPU time of processes with cgroups, as a container's limit does
- * (https://docs.kernel.org/scheduler/sched-bwc.html, https://docs.kernel.org/admin-guide/cgroup-v2.html#cpu-interface-files).
+ * (https://docs.kernel.org/scheduler/sched-bwc.html,
+ * https://docs.kernel.org/admin-guide/cgroup-v2.html#cpu-interface-files).
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
@@ -77,7 +78,8 @@ export class CpuLimit {
   reserve(): void {
     if (this.#version === 1) return this.#write('cpu.shares', `${HOST_WEIGHT * 1_024}`);
     this.#write('cpu.weight', `${HOST_WEIGHT * 100}`);
-    // A worker puts its jails beside a shared cgroup that has no memory limit (src/sandbox/jail/cgroup-home.ts).
+    // A worker puts its jails beside a shared cgroup that has no memory limit
+    // (src/sandbox/jail/cgroup-home.ts).
     this.#write('memory.max', `${totalmem()}`);
   }
 

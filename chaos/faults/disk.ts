@@ -17,7 +17,10 @@ export async function wipeDisk(stage: Stage, id: string): Promise<string> {
   return `directory deleted; ${await rejoin(stage, id, 'empty')}`;
 }
 
-/** kill -9, change one byte of a log segment, start: it must detect the damage, keep the files aside, and join without a vote. */
+/**
+ * kill -9, change one byte of a log segment, start: it must detect the damage, keep the files aside, and join
+ * without a vote.
+ */
 export async function flipByte(stage: Stage, id: string, random: Prng): Promise<string> {
   await stage.kill(id);
   const log = join(stage.replica(id).dataDirectory, 'log');

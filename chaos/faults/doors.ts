@@ -1,6 +1,6 @@
 /**
- * Faults on the connections from data planes to one sandbox. A probe that connects as a data plane does must see the fault while it lasts,
- * and get an answer once it is over, unless the sandbox was replaced.
+ * Faults on the connections from data planes to one sandbox. A probe that connects as a data plane does must
+ * see the fault while it lasts, and get an answer once it is over, unless the sandbox was replaced.
  */
 import { connect } from 'node:net';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';

@@ -1,6 +1,6 @@
 /**
- * The disk of a leader fills up. The leader must stop at the refused write, and another replica must lead. It must not start on the full
- * disk; once there is space, it must start with its log intact.
+ * The disk of a leader fills up. The leader must stop at the refused write, and another replica must lead. It
+ * must not start on the full disk; once there is space, it must start with its log intact.
  */
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Stage } from '../stage.ts';

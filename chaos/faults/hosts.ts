@@ -1,4 +1,7 @@
-/** Faults of a whole host. Each returns its repair, which returns evidence of the fault, and throws if there is none. */
+/**
+ * Faults of a whole host. Each returns its repair, which returns evidence of the fault, and throws if there
+ * is none.
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellWord } from '../../src/hosting/host/paths.ts';
@@ -13,7 +16,10 @@ const LOSS_PCT = 20;
 /** For this long, the kernel of a frozen host still receives requests. */
 const BUFFERING_MS = 300;
 
-/** @param probe would end at once without the fault; `false` counts as no end @returns the check that it has not ended */
+/**
+ * @param probe would end at once without the fault; `false` counts as no end
+ * @returns the check that it has not ended
+ */
 function blocked({ stage }: HostPlay, what: string, probe: Promise<unknown>): () => string {
   const fromMs = stage.chronicle.now();
   let hasEnded = false;
@@ -95,7 +101,8 @@ export async function cutPower(hosts: readonly HostMachine[]): Promise<Repair> {
   for (const host of hosts) host.freeze();
   for (const host of hosts) {
     writeFileSync(fileOf(host), text);
-    // The worst case: the sync of another file commits the journal, so all names survive, and only data is lost.
+    // The worst case: the sync of another file commits the journal, so all names survive, and only data is
+    // lost.
     writeFileSync(`${fileOf(host)}.other`, text, { flush: true });
   }
   await Promise.all(hosts.map((host) => host.powerOff()));

@@ -1,6 +1,6 @@
 /**
- * Faults on links, as values. Witnesses at both ends of every lane count the messages that crossed during the fault and after it. A fault
- * without an effect fails the run.
+ * Faults on links, as values. Witnesses at both ends of every lane count the messages that crossed during the
+ * fault and after it. A fault without an effect fails the run.
  *
  *   LK1  no byte crosses a lane that is cut, and no end of a connection: open sockets stay open;
  *   LK2  all other lanes keep carrying messages;
@@ -28,8 +28,8 @@ const FEWEST_PROBES = 4;
 const DELAY_SHARE = 0.95;
 const RATE_SHARE = 0.75;
 /**
- * The message that proves a rate blocks its lane for this long. Much longer ones would be a second fault, at which a leader must hand
- * over (src/core/raft/handover.ts).
+ * The message that proves a rate blocks its lane for this long. Much longer ones would be a second fault, at
+ * which a leader must hand over (src/core/raft/handover.ts).
  */
 const LARGE_MESSAGE_MS = 200;
 const LARGE_TIMEOUT_MS = 20_000;
@@ -38,7 +38,11 @@ export interface Fault {
   readonly kind: string;
   readonly target: string;
   inject(): Promise<void>;
-  /** Repairs the link. @returns evidence of the fault and of the repair. @throws BatonError when either had no effect */
+  /**
+   * Repairs the link.
+   * @returns evidence of the fault and of the repair.
+   * @throws BatonError when either had no effect
+   */
   heal(): Promise<string>;
 }
 
@@ -150,7 +154,8 @@ export function narrow(
   return linkFault(network, { kind: 'bandwidth', target, lanes, toxics, signal, measure });
 }
 
-// ---- what they have in common ---------------------------------------------------------------------------------------
+// ---- what they have in common
+// ---------------------------------------------------------------------------------------
 
 /** A lane and what was sent over it while the fault was there. */
 export interface Watched {
@@ -235,7 +240,10 @@ function linkFault(network: Network, fault: LinkFault): Fault {
 const hasArrived = ({ arrivedMs }: Probe): boolean => arrivedMs !== undefined;
 const crossed = ({ sent }: Watched): number => sent.filter(hasArrived).length;
 
-/** Throws unless the probes show that nothing crossed a lane that was cut (LK1), and that the other lanes kept working (LK2). */
+/**
+ * Throws unless the probes show that nothing crossed a lane that was cut (LK1), and that the other lanes kept
+ * working (LK2).
+ */
 export function showsCut({ touched, untouched }: Seen): string[] {
   for (const watched of touched) {
     const { name, sent } = watched;

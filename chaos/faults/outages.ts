@@ -1,6 +1,6 @@
 /**
- * Processes that are killed or stopped under traffic, and run again. Each fault returns evidence that it happened, waits for the expected
- * reaction, and repairs.
+ * Processes that are killed or stopped under traffic, and run again. Each fault returns evidence that it
+ * happened, waits for the expected reaction, and repairs.
  */
 import type { DataPlaneUrls } from '../../cluster/testbed/testbed.ts';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -30,7 +30,9 @@ export async function killLeader(play: Play, random: Prng): Promise<void> {
   await stage.untilWhole(FOLLOW_TIMEOUT_MS);
 }
 
-/** SIGSTOP of the leader until another one has led for a while; when it continues, it must step down at once. */
+/**
+ * SIGSTOP of the leader until another one has led for a while; when it continues, it must step down at once.
+ */
 export async function suspendLeader(play: Play, random: Prng): Promise<void> {
   const { stage, chronicle } = play;
   const { id, term } = chronicle.leader;
@@ -162,7 +164,10 @@ export async function crashSandbox(play: Play, random: Prng): Promise<void> {
   });
 }
 
-/** kill -9 of one template. It is not recorded as a fault, because it excuses no failed request. @returns false: there is none */
+/**
+ * kill -9 of one template. It is not recorded as a fault, because it excuses no failed request.
+ * @returns false: there is none
+ */
 export async function killTemplate({ stage }: Play, random: Prng): Promise<boolean> {
   const { rows } = await stage.api.call('listSandboxes', {});
   // The leader may still list one that has ended, whose pid could be another process' by now.

@@ -1,4 +1,7 @@
-/** Partitions under traffic. Each fault returns evidence that it held, waits for the expected reaction, and repairs. */
+/**
+ * Partitions under traffic. Each fault returns evidence that it held, waits for the expected reaction, and
+ * repairs.
+ */
 import type { DataPlaneUrls } from '../../cluster/testbed/testbed.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import { isBatonError } from '../../src/lib/errors.ts';
@@ -15,15 +18,17 @@ const STEADY_TIMEOUT_MS = 20_000;
 const STEADY_MS = 2_000;
 const LOOK_MS = 100;
 const ASK_TIMEOUT_MS = 2_000;
-/** Together with the reconnect shorter than the suspicion interval, so that no worker may be declared dead. */
+/**
+ * Together with the reconnect shorter than the suspicion interval, so that no worker may be declared dead.
+ */
 const CUT_MS = { least: 200, spread: 800 } as const;
 /** A lease is three seconds. */
 const AWAY_MS = { least: 500, spread: 4_000 } as const;
 const FLAP_MS = { least: 300, spread: 400 } as const;
 
 /**
- * A fault of the play, from the cut until the leader hears every worker again: after the repair connections still have to be made.
- * `happen` returns evidence of the reaction.
+ * A fault of the play, from the cut until the leader hears every worker again: after the repair connections
+ * still have to be made. `happen` returns evidence of the reaction.
  */
 async function during(play: Play, kind: string, fault: Fault, happen: () => Promise<string>): Promise<void> {
   await play.fault(kind, fault.target, async () => {
@@ -75,7 +80,8 @@ function orNobody(error: unknown): { readonly rows: readonly { readonly heardMsA
 }
 
 /**
- * Isolates a follower for a while. It may ask for PreVotes, but must not raise its term or replace the leader.
+ * Isolates a follower for a while. It may ask for PreVotes, but must not raise its term or replace the
+ * leader.
  */
 export async function flapFollower(play: Play, random: Prng, way: Way): Promise<void> {
   const { stage, chronicle, observer } = play;
@@ -111,7 +117,8 @@ export async function flapFollower(play: Play, random: Prng, way: Way): Promise<
 }
 
 /**
- * Isolates a data plane from its NATS server, for less than its lease or for more: it keeps serving warm functions, and catches up afterwards.
+ * Isolates a data plane from its NATS server, for less than its lease or for more: it keeps serving warm
+ * functions, and catches up afterwards.
  */
 export async function partitionDataPlane(play: Play, random: Prng): Promise<void> {
   const { stage } = play;
@@ -222,7 +229,10 @@ async function untilSteady({ stage, chronicle }: Play): Promise<{ leader: string
   });
 }
 
-/** Isolates a worker from its NATS server: its sandboxes keep serving and are replaced; the surplus is drained when it is back. */
+/**
+ * Isolates a worker from its NATS server: its sandboxes keep serving and are replaced; the surplus is drained
+ * when it is back.
+ */
 export async function partitionWorker(play: Play, random: Prng): Promise<void> {
   const { stage } = play;
   const worker = pick(random, busyWorkers(play));

@@ -1,5 +1,6 @@
 /**
- * A data plane that has run out of descriptors: it cannot accept or open connections, while open ones still work, its bus connection included.
+ * A data plane that has run out of descriptors: it cannot accept or open connections, while open ones still
+ * work, its bus connection included.
  */
 import { execFileSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';

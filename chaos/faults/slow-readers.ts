@@ -1,4 +1,7 @@
-/** Callers that request an endless response and read a byte now and then: no process may buffer the rest, and their connections must be closed. */
+/**
+ * Callers that request an endless response and read a byte now and then: no process may buffer the rest, and
+ * their connections must be closed.
+ */
 import { writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';

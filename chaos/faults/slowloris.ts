@@ -1,4 +1,7 @@
-/** Callers that send their requests a byte at a time and never finish: each must be refused or disconnected when its time for a head is over. */
+/**
+ * Callers that send their requests a byte at a time and never finish: each must be refused or disconnected
+ * when its time for a head is over.
+ */
 import { connect, type Socket } from 'node:net';
 import type { Play } from '../play.ts';
 

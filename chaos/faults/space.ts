@@ -1,7 +1,8 @@
 /**
- * A replica's disk with little space, in two ways. A small tmpfs over its data directory, in a mount namespace of its own, with a
- * ballast file that takes what is left: writes fail with ENOSPC. Where the system allows no user namespaces, a limit on the size
- * of the replica's files (RLIMIT_FSIZE): writes beyond it fail with EFBIG.
+ * A replica's disk with little space, in two ways. A small tmpfs over its data directory, in a mount
+ * namespace of its own, with a ballast file that takes what is left: writes fail with ENOSPC. Where the
+ * system allows no user namespaces, a limit on the size of the replica's files (RLIMIT_FSIZE): writes beyond
+ * it fail with EFBIG.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, cpSync, openSync, readdirSync, renameSync, rmSync, statSync, writeSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** Data planes and workers that are stopped for a while: shorter than any timeout, or longer than leases and the suspicion interval. */
+/**
+ * Data planes and workers that are stopped for a while: shorter than any timeout, or longer than leases and
+ * the suspicion interval.
+ */
 import type { Prng } from '../../src/lib/prng.ts';
 import { drawn } from '../draw.ts';
 import type { Play } from '../play.ts';

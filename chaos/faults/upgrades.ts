@@ -1,4 +1,7 @@
-/** Replicas of two versions side by side: they are upgraded one after the other, and one is downgraded too late. */
+/**
+ * Replicas of two versions side by side: they are upgraded one after the other, and one is downgraded too
+ * late.
+ */
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import type { Play } from '../play.ts';
 import { nameOf, programOf } from '../versions.ts';
@@ -10,8 +13,9 @@ const REFUSAL = 'not every replica has reported support for this request yet';
 const HALT = /entry \d+ cannot be applied by this version/;
 
 /**
- * From version n + 1 to n + 2. The first upgraded replica leads, and knows a command that the others do not: it must not propose it before
- * all are upgraded. After it has, a replica that returns with the old version must stop at that command.
+ * From version n + 1 to n + 2. The first upgraded replica leads, and knows a command that the others do not:
+ * it must not propose it before all are upgraded. After it has, a replica that returns with the old version
+ * must stop at that command.
  */
 export async function upgradeReplicas(play: Play, n: number): Promise<void> {
   const { stage } = play;
@@ -82,7 +86,10 @@ async function isDeleted({ stage }: Play, name: string): Promise<boolean> {
   }
 }
 
-/** With the old version it must stop at the command that it does not know; with the new one it must continue from there. */
+/**
+ * With the old version it must stop at the command that it does not know; with the new one it must continue
+ * from there.
+ */
 async function takeBack(play: Play, id: string, before: number, version: number): Promise<void> {
   const { stage } = play;
   await play.fault('downgrade', id, async () => {

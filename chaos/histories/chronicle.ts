@@ -1,6 +1,6 @@
 /**
- * A timeline of a run for its report: throughput and errors in bins, leaders, and faults. Times are milliseconds since the chronicle began,
- * by one monotonic clock.
+ * A timeline of a run for its report: throughput and errors in bins, leaders, and faults. Times are
+ * milliseconds since the chronicle began, by one monotonic clock.
  */
 export interface LeaderSpan {
   readonly id: string;

@@ -1,10 +1,11 @@
 /**
- * Lost registrations, found without a search, so that the verdict does not depend on the linearizability checker alone. Uids
- * are never used again and generations only rise, so for a registration that was acknowledged as (uid, generation):
+ * Lost registrations, found without a search, so that the verdict does not depend on the linearizability
+ * checker alone. Uids are never used again and generations only rise, so for a registration that was
+ * acknowledged as (uid, generation):
  *
  *   LO1  no other registration was acknowledged as the same (uid, generation);
- *   LO2  at the end the function still has this uid, and a generation as high or higher, unless someone deleted this uid or a
- *        delete's outcome is unknown;
+ *   LO2  at the end the function still has this uid, and a generation as high or higher, unless someone
+ *        deleted this uid or a delete's outcome is unknown;
  *   LO3  at the end, where the generation is the same, the version is.
  */
 import { label, type RegistryOperation, type RegistryOutput } from '../verifiers/registry-model.ts';

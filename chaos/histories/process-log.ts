@@ -25,7 +25,10 @@ export class ProcessLog {
     this.#path = path;
   }
 
-  /** Complete lines since the last call; lines that are no JSON (another program's, or cut off by a kill) are left out. */
+  /**
+   * Complete lines since the last call; lines that are no JSON (another program's, or cut off by a kill) are
+   * left out.
+   */
   read(): LogLine[] {
     const lines: LogLine[] = [];
     for (let text = this.#appended(); text !== ''; text = this.#appended())

@@ -1,4 +1,6 @@
-/** LIN over a whole history, function by function, with a picture of each history that is not linearizable. */
+/**
+ * LIN over a whole history, function by function, with a picture of each history that is not linearizable.
+ */
 import { checkLinearizable } from '../verifiers/linearizability.ts';
 import { label, registryModel } from '../verifiers/registry-model.ts';
 import { timelineSvg } from '../verifiers/timeline.ts';

@@ -1,4 +1,7 @@
-/** Runs a scenario with whole hosts in a process with its own network namespace, from which its clients reach the hosts (main.ts). */
+/**
+ * Runs a scenario with whole hosts in a process with its own network namespace, from which its clients reach
+ * the hosts (main.ts).
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,7 @@
-/** Databases at the switch, and the code of their functions. A fault refuses connections to one port of a database, and drops those to the other. */
+/**
+ * Databases at the switch, and the code of their functions. A fault refuses connections to one port of a
+ * database, and drops those to the other.
+ */
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { SWITCH_ADDRESS } from '../../cluster/testbed/hosts/host-testbed.ts';
@@ -8,7 +11,10 @@ import { shell } from '../../cluster/testbed/hosts/shell.ts';
 /** Its two ports. */
 export type Database = Readonly<Record<'refused' | 'dropped', number>>;
 
-/** It connects for each request, and responds with 500 after an error or 3 s. With `EAGER`, it also connects while it loads, without a timeout. */
+/**
+ * It connects for each request, and responds with 500 after an error or 3 s. With `EAGER`, it also connects
+ * while it loads, without a timeout.
+ */
 export const DATABASE_CLIENT: string = `import { once } from 'node:events';
 import { connect } from 'node:net';
 async function query(signal) {
@@ -29,7 +35,10 @@ export async function startDatabase(): Promise<Database> {
   return { refused: await listen(), dropped: await listen() };
 }
 
-/** This process is in the switch's network namespace. @returns the repair, which returns evidence of the fault */
+/**
+ * This process is in the switch's network namespace.
+ * @returns the repair, which returns evidence of the fault
+ */
 export async function shutOut(
   database: Database,
   hosts: readonly HostMachine[],

@@ -1,4 +1,7 @@
-/** The failures that count against the limit of `host-database`, by the rule of docs/start/guarantees.md, "Uncertain faults". */
+/**
+ * The failures that count against the limit of `host-database`, by the rule of docs/start/guarantees.md,
+ * "Uncertain faults".
+ */
 
 export interface EndedRequest {
   /** Its data plane. */
@@ -15,8 +18,9 @@ const REPORT_MS = 1_000;
 const MOST_BY_CHANCE = 20;
 
 /**
- * A verdict needs a success through a data plane that has seen the failures. Until then, it chooses between two running sandboxes at
- * random, so those failures do not count. A sandbox that is started for the comparison is preferred, so then all count.
+ * A verdict needs a success through a data plane that has seen the failures. Until then, it chooses between
+ * two running sandboxes at random, so those failures do not count. A sandbox that is started for the
+ * comparison is preferred, so then all count.
  * @param requests of one function, in the order of sending
  */
 export function countedFailures(requests: readonly EndedRequest[], sandboxes: number): number {

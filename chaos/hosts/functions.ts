@@ -12,7 +12,10 @@ export const SHORT_LIVED = { stableWindowMs: 1_000, scaleToZeroGraceMs: 0 } as c
 const CONCURRENCY = 4;
 const SLOW_KEY_MS = 200;
 
-/** Responds with its name, and with 409 above its concurrency limit. It reports the start of a tick, and of a request with a query. */
+/**
+ * Responds with its name, and with 409 above its concurrency limit. It reports the start of a tick, and of a
+ * request with a query.
+ */
 const HANDLER = `const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let open = 0;
 export default async (request, env) => {
@@ -129,7 +132,11 @@ export class Functions {
     });
   }
 
-  /** Deploys functions until one has a sandbox on each of the hosts. @param via gets its first request @returns its name */
+  /**
+   * Deploys functions until one has a sandbox on each of the hosts.
+   * @param via gets its first request
+   * @returns its name
+   */
   #place(role: string, keys: object, hosts: readonly HostMachine[], via?: HostMachine): Promise<string> {
     const stage = this.#stage;
     const wanted = hosts

@@ -1,4 +1,7 @@
-/** A server with its own Node, whose download takes seconds. Its only sandbox is on the victim, and each fault gets a new line of code. */
+/**
+ * A server with its own Node, whose download takes seconds. Its only sandbox is on the victim, and each fault
+ * gets a new line of code.
+ */
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';

@@ -1,4 +1,7 @@
-/** A program that serves one file of its artifact. Its code is in its command, so it also starts from damaged files, and serves them. */
+/**
+ * A program that serves one file of its artifact. Its code is in its command, so it also starts from damaged
+ * files, and serves them.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
@@ -40,12 +43,18 @@ export class Page {
     this.#acknowledged = version;
   }
 
-  /** Any whole version is right, since a data plane that has just booted serves its stored routes. @returns the failure, or an empty text */
+  /**
+   * Any whole version is right, since a data plane that has just booted serves its stored routes.
+   * @returns the failure, or an empty text
+   */
   async read(via: HostMachine): Promise<string> {
     return this.#read(via, 'page', 1);
   }
 
-  /** Starts the stored version as a new function. It must be the last acknowledged one, or later. @returns the failure, or an empty text */
+  /**
+   * Starts the stored version as a new function. It must be the last acknowledged one, or later.
+   * @returns the failure, or an empty text
+   */
   async readStored(via: HostMachine): Promise<string> {
     const { api } = this.#stage;
     const name = `page-${this.#latest}-${via.name}`;

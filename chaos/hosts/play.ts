@@ -1,8 +1,8 @@
 /**
  * The common part of scenarios with whole hosts: rounds of one fault under traffic, and their result.
  *
- * Faults hit the leader's host and a follower's in turn, and seed 1 begins with the leader's. A campaign has three faults in a run. The
- * set-up takes about 40 s, and a fault about 30 s.
+ * Faults hit the leader's host and a follower's in turn, and seed 1 begins with the leader's. A campaign has
+ * three faults in a run. The set-up takes about 40 s, and a fault about 30 s.
  *
  * Besides the checks of each scenario, and `processes` and `observed` for leaders, these apply:
  *
@@ -11,7 +11,8 @@
  *   once      the open POST arrives once
  *   calls     every call with a 202 runs, and every tick
  *   watchdog  no process is restarted as hung, except those that `host-hang` suspends
- *   conduct   each fault left evidence, such as dropped packets or a lost file, and every process took part again after the repair
+ *   conduct   each fault left evidence, such as dropped packets or a lost file, and every process took part
+ *             again after the repair
  */
 import type { HostMachine } from '../../cluster/testbed/hosts/machine.ts';
 import { explain } from '../../src/lib/errors.ts';
@@ -81,7 +82,10 @@ export class HostPlay {
     return new HostPlay(stage, options, random, functions, term);
   }
 
-  /** Takes the aims in turn; seed 1 begins with the first. An error ends the rounds, and fails the check `conduct`. */
+  /**
+   * Takes the aims in turn; seed 1 begins with the first. An error ends the rounds, and fails the check
+   * `conduct`.
+   */
   async repeat(usual: number, aims: readonly Aim[], play: (aim: Aim) => Promise<void>): Promise<void> {
     const { options, stage } = this;
     const count = options.isShort === true ? SHORT_ROUNDS : usual;
@@ -98,7 +102,8 @@ export class HostPlay {
   }
 
   /**
-   * Places functions on a victim, and keeps up traffic through the other hosts until the cluster is whole again.
+   * Places functions on a victim, and keeps up traffic through the other hosts until the cluster is whole
+   * again.
    * @param prepare runs before the traffic begins
    */
   async round(

@@ -1,4 +1,7 @@
-/** Programs whose revisions share parts. Each part has one file, and a program responds with the SHA-256 of all its files. */
+/**
+ * Programs whose revisions share parts. Each part has one file, and a program responds with the SHA-256 of
+ * all its files.
+ */
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** A server at the switch. Functions report to it the work that no caller sees: calls, ticks, and the beats of a background process. */
+/**
+ * A server at the switch. Functions report to it the work that no caller sees: calls, ticks, and the beats of
+ * a background process.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { SWITCH_ADDRESS } from '../../cluster/testbed/hosts/host-testbed.ts';

@@ -1,20 +1,25 @@
 /**
  * All kinds of work around one fault of a host. Nothing is retried, and each piece ends as one observation.
  *
- * Callers send 25 timed requests a second, and about 10 for the check `effects`, through the other two hosts. They give up after 15 s. The
- * report has a row for each kind of work:
+ * Callers send 25 timed requests a second, and about 10 for the check `effects`, through the other two hosts.
+ * They give up after 15 s. The report has a row for each kind of work:
  *
  *   GET, POST min 2          one of two sandboxes is on the victim
  *   GET, POST only sandbox   the only sandbox is on the victim
- *   GET, POST limit          the victim's data plane owns a function with a concurrency limit, whose sandbox is elsewhere
+ *   GET, POST limit          the victim's data plane owns a function with a concurrency limit, whose sandbox
+ *                            is elsewhere
  *   GET cold                 one cold start a second
- *   open POST, running call  they run on the victim at the fault, and take 3 s. The time is until the POST ends, or the call starts again
- *   stream, process          an event stream and a background process on the victim. The time is their longest silence
- *   submit, call, schedule   the time until the 202 of a call, until its start, and until that of a tick, on a sound host
- *   deploy                   `baton deploy` of new code, 5 s after the fault, and a request to it through both hosts
+ *   open POST, running call  they run on the victim at the fault, and take 3 s. The time is until the POST
+ *                            ends, or the call starts again
+ *   stream, process          an event stream and a background process on the victim. The time is their
+ *                            longest silence
+ *   submit, call, schedule   the time until the 202 of a call, until its start, and until that of a tick, on
+ *                            a sound host
+ *   deploy                   `baton deploy` of new code, 5 s after the fault, and a request to it through
+ *                            both hosts
  *
- * Each row has its failures and its slowest time, during the fault and while the host returns. In the JSON, these are `work`, and `steps`
- * for single faults.
+ * Each row has its failures and its slowest time, during the fault and while the host returns. In the JSON,
+ * these are `work`, and `steps` for single faults.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -49,7 +49,10 @@ export class Applications {
     await stage.api.mutate('deleteFunction', { name: 'application' });
   }
 
-  /** Without a trial, nothing has measured the function. @returns why the trial was skipped; empty: it was not */
+  /**
+   * Without a trial, nothing has measured the function.
+   * @returns why the trial was skipped; empty: it was not
+   */
   async deploy(
     name: string,
     appetite: Appetite,

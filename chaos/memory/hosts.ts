@@ -1,4 +1,7 @@
-/** Divides a stage into hosts with little memory: each is a worker and its jails in one cgroup. Their use is sampled throughout. */
+/**
+ * Divides a stage into hosts with little memory: each is a worker and its jails in one cgroup. Their use is
+ * sampled throughout.
+ */
 import { stop } from '../../src/hosting/local/local-cluster.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';

@@ -1,4 +1,7 @@
-/** The phases of the scenario `memory`. Each deploys functions of its own, returns its verdict, and deletes them. */
+/**
+ * The phases of the scenario `memory`. Each deploys functions of its own, returns its verdict, and deletes
+ * them.
+ */
 import { kernelKills } from '../faults/memory-limit.ts';
 import { killLeader } from '../faults/outages.ts';
 import type { Play } from '../play.ts';
@@ -27,7 +30,10 @@ export interface Scene {
   readonly hostIds: readonly [string, string, string];
 }
 
-/** Runs a phase as a fault, which the pictures show. @returns the processes that the kernel has killed meanwhile */
+/**
+ * Runs a phase as a fault, which the pictures show.
+ * @returns the processes that the kernel has killed meanwhile
+ */
 async function during(
   { play }: Scene,
   kind: string,
@@ -130,7 +136,10 @@ export async function idleApplications(scene: Scene): Promise<Verdict> {
   );
 }
 
-/** A function grows until its host is full. An idle neighbour must stop in good order, and then the kernel must kill the right one. */
+/**
+ * A function grows until its host is full. An idle neighbour must stop in good order, and then the kernel
+ * must kill the right one.
+ */
 export async function leak(scene: Scene): Promise<Verdict> {
   const { play, applications, hostIds } = scene;
   const [, , host] = hostIds;

@@ -1,13 +1,16 @@
 /**
- * The connections from data planes to sandboxes. Workers announce their sandboxes at one address, where toxiproxy listens, and sandboxes
- * listen at another. Both are in 127.0.0.0/8, which is all loopback.
+ * The connections from data planes to sandboxes. Workers announce their sandboxes at one address, where
+ * toxiproxy listens, and sandboxes listen at another. Both are in 127.0.0.0/8, which is all loopback.
  */
 import { randomInt } from 'node:crypto';
 import type { LocalCluster } from '../../src/config/cluster.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { ProxyPlan } from './toxiproxy.ts';
 
-/** Of one worker: a port is not given out again for ten minutes, so these are all the sandboxes that it can start in a run. */
+/**
+ * Of one worker: a port is not given out again for ten minutes, so these are all the sandboxes that it can
+ * start in a run.
+ */
 const PORTS = 192;
 
 export interface Doors {

@@ -1,4 +1,6 @@
-/** The network of a cluster under test: every connection goes through toxiproxy, with witnesses at both ends. */
+/**
+ * The network of a cluster under test: every connection goes through toxiproxy, with witnesses at both ends.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +24,10 @@ import {
   type ProxiedWire,
 } from './wires.ts';
 
-/** `bus`: between hosts, and between each process and its NATS server. `sandboxes`: between data planes and sandboxes. */
+/**
+ * `bus`: between hosts, and between each process and its NATS server. `sandboxes`: between data planes and
+ * sandboxes.
+ */
 export type Proxied = 'bus' | 'sandboxes';
 
 /** Since this version servers have several connections for each route. */

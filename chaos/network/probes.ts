@@ -1,6 +1,7 @@
 /**
- * Witnesses of the traffic: one is connected to each NATS server directly, and one through each client's proxy. They exchange small
- * numbered messages over every lane, through the same routes and proxies as all other messages.
+ * Witnesses of the traffic: one is connected to each NATS server directly, and one through each client's
+ * proxy. They exchange small numbered messages over every lane, through the same routes and proxies as all
+ * other messages.
  */
 import { connect, type ConnectionOptions, type NatsConnection } from 'nats';
 import { POLL_MS } from '../../cluster/testbed/testbed.ts';

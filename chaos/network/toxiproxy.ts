@@ -1,8 +1,9 @@
 /**
- * A real toxiproxy server beside the cluster: started like any of its processes, driven over its API, ended by its directory.
+ * A real toxiproxy server beside the cluster: started like any of its processes, driven over its API, ended
+ * by its directory.
  *
- *   TX1  toxics are removed in the reverse order of their addition: otherwise toxiproxy may not end connections (a toxic that closed early
- *        keeps its place in the chain);
+ *   TX1  toxics are removed in the reverse order of their addition: otherwise toxiproxy may not end
+ *        connections (a toxic that closed early keeps its place in the chain);
  *   TX2  a proxy that cannot listen is an error at the start, and never a link that is silently missing.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';

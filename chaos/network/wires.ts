@@ -1,10 +1,12 @@
 /**
- * The connections of a cluster with several hosts: each has a replica and its NATS server, and the other processes are spread over them, as
- * in a local cluster. Each connection has its own proxy, and each process gets a configuration with the proxies' addresses.
+ * The connections of a cluster with several hosts: each has a replica and its NATS server, and the other
+ * processes are spread over them, as in a local cluster. Each connection has its own proxy, and each process
+ * gets a configuration with the proxies' addresses.
  *
  *   WI1  a process knows its own NATS server only, so that a cut does not lead to another one;
- *   WI2  wires between two hosts are the routes of their servers and the gRPC of their replicas, each dialled from both sides.
- *        Their HTTP is not: a replica fetches artifacts from the addresses of its member list alone, so these are the same for all.
+ *   WI2  wires between two hosts are the routes of their servers and the gRPC of their replicas, each dialled
+ *        from both sides. Their HTTP is not: a replica fetches artifacts from the addresses of its member
+ *        list alone, so these are the same for all.
  */
 import type { LocalCluster } from '../../src/config/cluster.ts';
 import { assert } from '../../src/lib/assert.ts';
@@ -29,7 +31,10 @@ export interface ProxiedWire extends Wire {
 
 export const proxyName = ({ kind, from, to }: Wire): string => `${kind}-${from}-${to}`;
 
-/** All traffic from one place to another, in whichever direction the connection was made. A place is a host, or a process next to its server. */
+/**
+ * All traffic from one place to another, in whichever direction the connection was made. A place is a host,
+ * or a process next to its server.
+ */
 export interface Lane {
   readonly from: string;
   readonly to: string;
@@ -121,9 +126,10 @@ const NOWHERE = '127.0.0.1:1';
  * A server's file as the suite needs it:
  *
  *   - an account for the witnesses;
- *   - one connection for each route: servers of 2.10 and later spread accounts over several, and what the witnesses see would say
- *     nothing about the others;
- *   - an address that leads nowhere for others to gossip: they would go around the proxies (`no_advertise` is about clients);
+ *   - one connection for each route: servers of 2.10 and later spread accounts over several, and what the
+ *     witnesses see would say nothing about the others;
+ *   - an address that leads nowhere for others to gossip: they would go around the proxies (`no_advertise` is
+ *     about clients);
  *   - rare pings on routes: a ping without a reply turns a cut in one direction into a cut in both.
  */
 export function witnessedConf(conf: string, password: string, hasPools: boolean): string {

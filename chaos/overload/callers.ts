@@ -1,4 +1,7 @@
-/** Callers who give up. They use the data planes in turn, so some requests reach a function's owner through another data plane. */
+/**
+ * Callers who give up. They use the data planes in turn, so some requests reach a function's owner through
+ * another data plane.
+ */
 import { failureOf } from '../../cluster/testbed/caller.ts';
 import { Load, poissonArrivals, type Sample, type Send } from '../../cluster/testbed/load.ts';
 import type { Prng } from '../../src/lib/prng.ts';

@@ -82,7 +82,10 @@ export async function deployCopy(play: Play, kind: Kind, name: string, keys: Key
   );
 }
 
-/** Resolves when its sandboxes have exited. Those that still work for departed callers are killed, which saves minutes. */
+/**
+ * Resolves when its sandboxes have exited. Those that still work for departed callers are killed, which saves
+ * minutes.
+ */
 export async function deleteFunction({ stage, observer }: Play, name: string): Promise<void> {
   const remaining = (): RecordedSandbox[] =>
     [...observer.workers.values()]

@@ -9,7 +9,9 @@ import { Callers } from './callers.ts';
 import { deleteFunction, deployCopy } from './functions.ts';
 
 const WAITING = { sandboxes: 10, takesMs: 1_000 } as const;
-/** A constant number of open requests asks for no further sandbox, so the starts on the busy host must move. */
+/**
+ * A constant number of open requests asks for no further sandbox, so the starts on the busy host must move.
+ */
 const BUSY = { requests: 12, beforeUncordonMs: 6_000 } as const;
 const GIVE_UP_MS = 20_000;
 
@@ -51,7 +53,8 @@ export async function scaleWaitingFunction(play: Play): Promise<Scaling> {
 
 /**
  * The handler saturates the first host, and the second one is idle.
- * @param last `load`: the idle host is available from the start. `uncordon`: only after the busy host has got all starts
+ * @param last `load`: the idle host is available from the start. `uncordon`: only after the busy host has got
+ *   all starts
  */
 export async function reachIdleHost(
   play: Play,

@@ -1,6 +1,6 @@
 /**
- * All runs on one self-contained page: a table of scenarios and seeds, and for each run its picture, verdicts, faults, and the command that
- * repeats it.
+ * All runs on one self-contained page: a table of scenarios and seeds, and for each run its picture,
+ * verdicts, faults, and the command that repeats it.
  */
 import type { Distribution } from '../../cluster/testbed/latencies.ts';
 import type { RunRow } from '../results.ts';

@@ -1,6 +1,6 @@
 /**
- * A picture of a run, with lanes on one time axis: requests served, highest latency, failures, and leaders by term; faults are numbered
- * bands across all lanes.
+ * A picture of a run, with lanes on one time axis: requests served, highest latency, failures, and leaders by
+ * term; faults are numbered bands across all lanes.
  */
 import type { FaultBand, Timeline } from '../histories/chronicle.ts';
 import { BAD, colours, escaped, FAULTS, LEADERS } from './markup.ts';

@@ -1,9 +1,10 @@
 /**
- * Asynchronous calls while leaders, data planes, workers and NATS servers are killed in turn, and once all processes together. Some bodies
- * and results are large. The function records its runs in a file, and chaos/verifiers/calls.ts compares them with the calls' final states and with the kills.
+ * Asynchronous calls while leaders, data planes, workers and NATS servers are killed in turn, and once all
+ * processes together. Some bodies and results are large. The function records its runs in a file, and
+ * chaos/verifiers/calls.ts compares them with the calls' final states and with the kills.
  *
- * It submits at least 20,000 calls, of which some are delayed, canceled, retried, dead letters or 18 s long. One in 100 has a body of 900
- * KiB, and as many have such a result.
+ * It submits at least 20,000 calls, of which some are delayed, canceled, retried, dead letters or 18 s long.
+ * One in 100 has a body of 900 KiB, and as many have such a result.
  *
  *   ends      every call that got a 202 has exactly one final state, and no attempt ran twice
  *   repeats   a call ran again only after a 5xx, or after a kill of its worker or of any data plane

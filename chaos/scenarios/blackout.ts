@@ -1,6 +1,7 @@
 /**
- * Static stability: under warm traffic all replicas are killed and stay down for a while, then the NATS server does, then both.
- * Calls of warm functions must not be affected, and no endpoint may be withdrawn, neither meanwhile nor by replicas that restart without soft state.
+ * Static stability: under warm traffic all replicas are killed and stay down for a while, then the NATS
+ * server does, then both. Calls of warm functions must not be affected, and no endpoint may be withdrawn,
+ * neither meanwhile nor by replicas that restart without soft state.
  *
  * The replicas are down for 5 s, and NATS for 30 s.
  */

@@ -1,5 +1,6 @@
 /**
- * One process after the other has a wall clock that is hours off and jumps: decisions may depend on monotonic clocks alone.
+ * One process after the other has a wall clock that is hours off and jumps: decisions may depend on monotonic
+ * clocks alone.
  *
  * It needs `faketime`.
  */

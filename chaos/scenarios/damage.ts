@@ -1,16 +1,16 @@
 /**
  * Damages one file at a time, on one host of three.
  *
- * The scenario lists the kinds of files in the directories of that host's worker, data plane, replica and NATS server. For each kind, it
- * ends the process, flips a bit in one file, truncates it or removes it, and starts the process. A campaign draws one damage for each kind.
- * Configurations and keys are not damaged.
+ * The scenario lists the kinds of files in the directories of that host's worker, data plane, replica and
+ * NATS server. For each kind, it ends the process, flips a bit in one file, truncates it or removes it, and
+ * starts the process. A campaign draws one damage for each kind. Configurations and keys are not damaged.
  *
- * The worker must then start its functions, the data plane serve a domain, the replica lead and write a correct backup, and NATS lead and
- * return every call. The table of outcomes is `steps` in the JSON. For the outcomes `named` and `exception`, the scenario runs the repair
- * that the manual gives for damaged files.
+ * The worker must then start its functions, the data plane serve a domain, the replica lead and write a
+ * correct backup, and NATS lead and return every call. The table of outcomes is `steps` in the JSON. For the
+ * outcomes `named` and `exception`, the scenario runs the repair that the manual gives for damaged files.
  *
- * A full run takes about 20 minutes. Besides the programs for whole hosts, it needs `skopeo`, `umoci` and `perl`. `--only
- * nats,worker/worker.state:missing` plays only the rows that begin with these texts.
+ * A full run takes about 20 minutes. Besides the programs for whole hosts, it needs `skopeo`, `umoci` and
+ * `perl`. `--only nats,worker/worker.state:missing` plays only the rows that begin with these texts.
  */
 import { join } from 'node:path';
 import type { Unit } from '../../src/hosting/deployment/site.ts';

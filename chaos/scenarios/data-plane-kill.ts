@@ -1,4 +1,7 @@
-/** A data plane is killed during requests: only those may fail. After its restart it serves from its table file at once. */
+/**
+ * A data plane is killed during requests: only those may fail. After its restart it serves from its table
+ * file at once.
+ */
 import { killDataPlane } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

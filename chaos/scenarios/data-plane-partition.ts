@@ -1,4 +1,7 @@
-/** A data plane without a bus serves the functions that it knows for as long as that lasts. Afterwards its view must match all others. */
+/**
+ * A data plane without a bus serves the functions that it knows for as long as that lasts. Afterwards its
+ * view must match all others.
+ */
 import { partitionDataPlane } from '../faults/partitions.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

@@ -1,6 +1,6 @@
 /**
- * Workers and data planes are suspended in turn, for up to 10 s. With TLS, requests wait in the sockets of both, and run when the process
- * continues. By then their callers may have sent further requests.
+ * Workers and data planes are suspended in turn, for up to 10 s. With TLS, requests wait in the sockets of
+ * both, and run when the process continues. By then their callers may have sent further requests.
  *
  * A pause lasts at least 4 s. No GET may fail, and the check `effects` must hold.
  */

@@ -1,8 +1,9 @@
 /**
- * All faults of all scenarios, with faults of disks, clocks and descriptors, one after the other or two at the same time, as the seed draws
- * them. Only requests that a fault had in its hands may fail, and at the end memory, descriptors and processes must be as before. Faulty
- * connections to sandboxes are left out: a proxy accepts connections that a dead sandbox would refuse, so requests would be lost that are
- * not lost otherwise.
+ * All faults of all scenarios, with faults of disks, clocks and descriptors, one after the other or two at
+ * the same time, as the seed draws them. Only requests that a fault had in its hands may fail, and at the end
+ * memory, descriptors and processes must be as before. Faulty connections to sandboxes are left out: a proxy
+ * accepts connections that a dead sandbox would refuse, so requests would be lost that are not lost
+ * otherwise.
  *
  * Without `faketime`, it omits the faults of clocks, and lists them as `leftOut` in the JSON.
  */

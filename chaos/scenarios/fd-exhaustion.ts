@@ -1,4 +1,7 @@
-/** A data plane runs out of descriptors: it must refuse new callers, keep running and recover by itself, and nothing else may be affected. */
+/**
+ * A data plane runs out of descriptors: it must refuse new callers, keep running and recover by itself, and
+ * nothing else may be affected.
+ */
 import { exhaustDescriptors } from '../faults/scarcity.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

@@ -1,6 +1,6 @@
 /**
- * A disruptive server: a follower is cut off and reconnected again and again. It asks for PreVotes that it cannot get, and must never
- * disturb the leader.
+ * A disruptive server: a follower is cut off and reconnected again and again. It asks for PreVotes that it
+ * cannot get, and must never disturb the leader.
  *
  * Neither the term nor the leader may change.
  */

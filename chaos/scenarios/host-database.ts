@@ -1,15 +1,19 @@
 /**
- * Databases shut out one host each, which keeps responding. Meanwhile, another database is down for all hosts.
+ * Databases shut out one host each, which keeps responding. Meanwhile, another database is down for all
+ * hosts.
  *
- * A firewall refuses one host's connections to one port of a database, and drops those to another. Each port has functions with a `min` of
- * 0, 1 and 2, which get one request a second and wait 3 s for a connection, and one that connects while it loads. Each of three rounds has
- * two such faults of two minutes, with separate databases and functions: one of the leader's host, and one of a follower's. The outage for
- * all hosts lasts five minutes.
+ * A firewall refuses one host's connections to one port of a database, and drops those to another. Each port
+ * has functions with a `min` of 0, 1 and 2, which get one request a second and wait 3 s for a connection, and
+ * one that connects while it loads. Each of three rounds has two such faults of two minutes, with separate
+ * databases and functions: one of the leader's host, and one of a follower's. The outage for all hosts lasts
+ * five minutes.
  *
- *   refused, dropped         at most 10 requests of a function fail, or 15 if packets are dropped, besides chance with `min: 2`
- *                            (../hosts/failures-before-verdict.ts)
- *   named, deployed          `baton status` names the host within a minute, and a new revision of each function is deployed
- *   blameless, starts, back  the outage is blamed on no host, each function gets at most five starts, and no request fails after it
+ *   refused, dropped         at most 10 requests of a function fail, or 15 if packets are dropped, besides
+ *                            chance with `min: 2` (../hosts/failures-before-verdict.ts)
+ *   named, deployed          `baton status` names the host within a minute, and a new revision of each
+ *                            function is deployed
+ *   blameless, starts, back  the outage is blamed on no host, each function gets at most five starts, and no
+ *                            request fails after it
  *
  * test/sim/bad-host has the same faults in the simulator, and the return to a repaired host.
  */

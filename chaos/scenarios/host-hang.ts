@@ -1,8 +1,9 @@
 /**
- * The processes of a host are suspended one after the other, and never continued. A watchdog must replace each, and no other.
+ * The processes of a host are suspended one after the other, and never continued. A watchdog must replace
+ * each, and no other.
  *
- * The replica, the data plane, the worker, the NATS server and the agent must each work again within 20 s. The check `events` demands an
- * event for each restart by an agent.
+ * The replica, the data plane, the worker, the NATS server and the agent must each work again within 20 s.
+ * The check `events` demands an event for each restart by an agent.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,11 +1,13 @@
 /**
- * Deployments that share parts, deletions, sweeps and backups on short disks. In turn the leader is killed, and all hosts lose power.
+ * Deployments that share parts, deletions, sweeps and backups on short disks. In turn the leader is killed,
+ * and all hosts lose power.
  *
  * There are three faults.
  *
  *   majority        a majority of the replicas has every acknowledged part
  *   kept            no sweep breaks a stalled upload or backup
- *   lost, restored  every acknowledged revision starts on an empty worker, and so does each one of the restored backup
+ *   lost, restored  every acknowledged revision starts on an empty worker, and so does each one of the
+ *                   restored backup
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -1,8 +1,8 @@
 /**
  * Power losses at seeded moments: in turn soon after a deployment, and during one.
  *
- * In each of ten faults, one host or all lose power, up to 7 s after the deployment, and boot at once. The row `GET page` of the report
- * calls a program that serves a file of the deployment.
+ * In each of ten faults, one host or all lose power, up to 7 s after the deployment, and boot at once. The
+ * row `GET page` of the report calls a program that serves a file of the deployment.
  *
  *   lost  afterwards, a new sandbox on each worker serves the last acknowledged deployment, or a later one
  */

@@ -1,18 +1,23 @@
 /**
- * Lists the scenarios with whole hosts (../hosts/play.ts has their common part), and defines the six that repeat one outage.
+ * Lists the scenarios with whole hosts (../hosts/play.ts has their common part), and defines the six that
+ * repeat one outage.
  *
  * In three of them, no other host reaches the victim:
  *
  *   host-silent  the host stops without closing a connection, and later boots without its unsynced data
- *   host-frozen  the host stops in the same way, but continues with its old state and the requests in its sockets
+ *   host-frozen  the host stops in the same way, but continues with its old state and the requests in its
+ *                sockets
  *   host-cut     the host runs, but no packet passes between it and the other hosts
  *
  * They have these checks:
  *
  *   get, post, deploy  no GET or deployment fails, and no POST that is sent more than 1 s after the fault
- *   pair, only, owner  the slowest GET takes at most 1.5 s with `min: 2`, and 2.5 s if the only sandbox or the owner was lost
- *   open, restart      the open POST and the stream end within 5 s, and the running call starts again within 10 s
- *   code               in `host-silent`, the only sandbox of a server with its own Node is replaced without a download
+ *   pair, only, owner  the slowest GET takes at most 1.5 s with `min: 2`, and 2.5 s if the only sandbox or
+ *                      the owner was lost
+ *   open, restart      the open POST and the stream end within 5 s, and the running call starts again within
+ *                      10 s
+ *   code               in `host-silent`, the only sandbox of a server with its own Node is replaced without a
+ *                      download
  *
  * In the other three, the victim works in part:
  *
@@ -25,8 +30,9 @@
  *   deploy, cold, warm  no deployment or request fails from 5 s after the fault on
  *   process             the background process starts once
  *
- * Each scenario has five faults. A fault lasts 10 s, and then until the open requests have ended and the accepted calls have started, for
- * up to 15 s each. Faults that need a handover of the leader are a minute apart.
+ * Each scenario has five faults. A fault lasts 10 s, and then until the open requests have ended and the
+ * accepted calls have started, for up to 15 s each. Faults that need a handover of the leader are a minute
+ * apart.
  */
 import { obstacleToHosts } from '../../cluster/testbed/hosts/host-testbed.ts';
 import { BatonError } from '../../src/lib/errors.ts';

@@ -1,11 +1,13 @@
 /**
  * All scenarios, in the order in which they are run.
  *
- * To add a scenario, write a file in this folder and list it here. Its header says which fault it injects, and what must hold. Most
- * scenarios call `siege`, which repeats a fault from ../faults under traffic and runs the standard checks; nats-pause.ts is a short
- * example. A fault of a whole host needs a function in ../faults/hosts.ts and a row in hosts.ts.
+ * To add a scenario, write a file in this folder and list it here. Its header says which fault it injects,
+ * and what must hold. Most scenarios call `siege`, which repeats a fault from ../faults under traffic and
+ * runs the standard checks; nats-pause.ts is a short example. A fault of a whole host needs a function in
+ * ../faults/hosts.ts and a row in hosts.ts.
  *
- * Run it with `npm run chaos -- --scenario NAME --seed 1`. A run fails if it injected no fault or observed nothing.
+ * Run it with `npm run chaos -- --scenario NAME --seed 1`. A run fails if it injected no fault or observed
+ * nothing.
  */
 import type { AnyScenario } from '../scenario.ts';
 import { asyncCalls } from './async.ts';

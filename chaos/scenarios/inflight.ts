@@ -1,6 +1,6 @@
 /**
- * The leader is killed during five hundred cold starts. No report has the creates that were in flight. The next leader must still serve
- * every request, and not start all sandboxes again.
+ * The leader is killed during five hundred cold starts. No report has the creates that were in flight. The
+ * next leader must still serve every request, and not start all sandboxes again.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import { Extent } from '../extent.ts';
@@ -53,7 +53,8 @@ export const inflight: Scenario = {
       for (let round = 1; extent.goesOn(played.length); round++) {
         play.say(extent.tell(played.length));
         const one = await killUnderBurst(play, round, random);
-        // On an overloaded machine there may have been a second new leader; no report has the first one's creates in flight either.
+        // On an overloaded machine there may have been a second new leader; no report has the first one's
+        // creates in flight either.
         if (one.newLeaders === 1 || spare-- <= 0) played.push(one);
       }
     });

@@ -1,6 +1,6 @@
 /**
- * Bodies of half a gigabyte stream through data planes and sandboxes and are echoed: memory must stay flat, and other requests must not
- * be affected.
+ * Bodies of half a gigabyte stream through data planes and sandboxes and are echoed: memory must stay flat,
+ * and other requests must not be affected.
  *
  * No process may grow by more than 192 MiB.
  */

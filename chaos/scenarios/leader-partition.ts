@@ -1,6 +1,7 @@
 /**
- * The leader's host is cut off from all others, in both directions or in one. Each time the others must elect a new leader, the old one
- * must stop leading, and calls of warm functions on either side must not be affected.
+ * The leader's host is cut off from all others, in both directions or in one. Each time the others must elect
+ * a new leader, the old one must stop leading, and calls of warm functions on either side must not be
+ * affected.
  */
 import { ways } from '../faults/links.ts';
 import { partitionLeader } from '../faults/partitions.ts';

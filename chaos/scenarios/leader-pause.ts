@@ -1,6 +1,6 @@
 /**
- * The leader is stopped for longer than two elections, and continued. No process may obey it any more (FENCE), and its acknowledgements
- * must be true (LIN).
+ * The leader is stopped for longer than two elections, and continued. No process may obey it any more
+ * (FENCE), and its acknowledgements must be true (LIN).
  */
 import { suspendLeader } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,4 +1,7 @@
-/** Leadership is transferred again and again, as before maintenance: no request may be delayed, and nothing that was acknowledged may be lost. */
+/**
+ * Leadership is transferred again and again, as before maintenance: no request may be delayed, and nothing
+ * that was acknowledged may be lost.
+ */
 import { transferLeader } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

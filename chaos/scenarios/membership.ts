@@ -1,10 +1,12 @@
 /**
- * Replicas are added and removed under partitions, kills and lost disks, while clients register, update, delete and read through every
- * replica. Their results must be linearizable, and no term may have two leaders.
+ * Replicas are added and removed under partitions, kills and lost disks, while clients register, update,
+ * delete and read through every replica. Their results must be linearizable, and no term may have two
+ * leaders.
  *
- * It makes 18 changes through the API, between three and five replicas, beside twelve clients. Half of the removals aim at the leader, and
- * a removed replica keeps running for up to two seconds. Every change must be committed once its fault is repaired, and the cluster must
- * then list exactly the expected voters. The checks `lin`, `lost` and `hash` apply.
+ * It makes 18 changes through the API, between three and five replicas, beside twelve clients. Half of the
+ * removals aim at the leader, and a removed replica keeps running for up to two seconds. Every change must be
+ * committed once its fault is repaired, and the cluster must then list exactly the expected voters. The
+ * checks `lin`, `lost` and `hash` apply.
  */
 import { explain, isBatonError } from '../../src/lib/errors.ts';
 import { changeUnder, FAULTS, type MembershipWorld, type Round } from '../faults/membership.ts';
@@ -15,7 +17,10 @@ import { verdict } from '../verifiers/verdict.ts';
 import { equalHashes } from '../views.ts';
 import { RegistryClients } from '../workloads/registry.ts';
 
-/** Each needs proxies to all others, so their number is fixed at the start. Each allows an addition and a removal. */
+/**
+ * Each needs proxies to all others, so their number is fixed at the start. Each allows an addition and a
+ * removal.
+ */
 const SPARES = 9;
 const ROUNDS = 2 * SPARES;
 const SHORT_ROUNDS = 3;

@@ -1,20 +1,22 @@
 /**
- * Real jails that use more memory than they reserve, on hosts with little of it. Requests may wait, but no neighbour may suffer.
+ * Real jails that use more memory than they reserve, on hosts with little of it. Requests may wait, but no
+ * neighbour may suffer.
  *
- * There are three hosts of 1.5 GiB. Each has a worker, its jails, and a main application of 250 MiB that must lose no request. No request
- * may fail and no process be killed, unless a check says otherwise:
+ * There are three hosts of 1.5 GiB. Each has a worker, its jails, and a main application of 250 MiB that must
+ * lose no request. No request may fail and no process be killed, unless a check says otherwise:
  *
- *   burst     24 callers of a function of 150 MiB get at least 0.8 times the rate of the same function on another host, with its `memory`
- *             declared
+ *   burst     24 callers of a function of 150 MiB get at least 0.8 times the rate of the same function on
+ *             another host, with its `memory` declared
  *   failover  the leader dies during that burst
  *   growth    the burst hits a function that grows with its first request
  *   idle      eight applications of 200 MiB are deployed and called once, and no trial is skipped
- *   leak      a function grows until its host is full. An idle neighbour stops in good order, and the kernel then kills the leaking one
- *   loss      a host is lost, and its large function fits on no other. Nothing is killed; `baton status` warns before, and names the
- *             function afterwards
+ *   leak      a function grows until its host is full. An idle neighbour stops in good order, and the kernel
+ *             then kills the leaking one
+ *   loss      a host is lost, and its large function fits on no other. Nothing is killed; `baton status`
+ *             warns before, and names the function afterwards
  *
- * The run draws the hosts' used memory and the failed requests. It takes about three minutes, and needs root and jails. No other program on
- * the machine may run out of memory meanwhile.
+ * The run draws the hosts' used memory and the failed requests. It takes about three minutes, and needs root
+ * and jails. No other program on the machine may run out of memory meanwhile.
  */
 import { assert } from '../../src/lib/assert.ts';
 import { judge } from '../judgement.ts';

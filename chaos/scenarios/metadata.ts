@@ -1,6 +1,7 @@
 /**
- * Clients register, update, delete and read through every replica, while replicas are killed and their disks are wiped, damaged
- * and filled. Their results must be linearizable, and acknowledged registrations must exist at the end.
+ * Clients register, update, delete and read through every replica, while replicas are killed and their disks
+ * are wiped, damaged and filled. Their results must be linearizable, and acknowledged registrations must
+ * exist at the end.
  *
  * Twelve clients share the functions, and a disk is damaged by a bit flip. Each replica must regain its vote.
  */
@@ -21,8 +22,9 @@ const LEAST_KILL_MS = 1_000;
 const CLIENTS = 12;
 const OPERATIONS_PER_KILL = 100;
 /**
- * A leader answers an update or a delete only when the lease of its predecessor's data planes ran out. With a kill each two
- * seconds and the default of three, most of the history would be waiting; nothing that is replicated depends on it.
+ * A leader answers an update or a delete only when the lease of its predecessor's data planes ran out. With a
+ * kill each two seconds and the default of three, most of the history would be waiting; nothing that is
+ * replicated depends on it.
  */
 const LEASE_MS = 600;
 const OPERATIONS_TIMEOUT_MS = 180_000;

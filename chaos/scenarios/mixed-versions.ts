@@ -1,6 +1,6 @@
 /**
- * The replicas are upgraded one by one, and one is downgraded too late: all states must stay equal, and a replica must stop at a
- * command that it does not know.
+ * The replicas are upgraded one by one, and one is downgraded too late: all states must stay equal, and a
+ * replica must stop at a command that it does not know.
  *
  * The leader must reject the new command until all replicas support it.
  */

@@ -1,6 +1,7 @@
 /**
- * NATS servers are killed: all at once, so that no replica can lead, or only the leader's, so that its clients must reconnect to another.
- * Warm traffic must not be affected; cold starts wait until there is a bus again.
+ * NATS servers are killed: all at once, so that no replica can lead, or only the leader's, so that its
+ * clients must reconnect to another. Warm traffic must not be affected; cold starts wait until there is a bus
+ * again.
  */
 import { killNats } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';

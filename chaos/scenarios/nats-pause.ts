@@ -1,6 +1,6 @@
 /**
- * NATS servers are stopped: connections stay open, and all messages arrive late when the servers continue. No process may obey a deposed
- * leader's messages (FENCE).
+ * NATS servers are stopped: connections stay open, and all messages arrive late when the servers continue. No
+ * process may obey a deposed leader's messages (FENCE).
  */
 import { suspendNats } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';

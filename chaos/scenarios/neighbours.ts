@@ -1,21 +1,26 @@
 /**
- * Anonymous callers flood one function while leaders are killed, and another function's requests, calls and ticks must not suffer. The queue
- * has its smallest size, so that ten times each of its limits takes minutes.
+ * Anonymous callers flood one function while leaders are killed, and another function's requests, calls and
+ * ticks must not suffer. The queue has its smallest size, so that ten times each of its limits takes minutes.
  *
- * The flood has failing, delayed and synchronous calls, and the leader is killed about every seven seconds. The flood takes turns with a
- * baseline: the same requests to plain servers that use as much CPU time. So a busy machine slows both sides alike.
+ * The flood has failing, delayed and synchronous calls, and the leader is killed about every seven seconds.
+ * The flood takes turns with a baseline: the same requests to plain servers that use as much CPU time. So a
+ * busy machine slows both sides alike.
  *
  *   neighbour  every request and asynchronous call of the other function succeeds, without a retry
  *   ticks      so does every tick of a schedule, and none is missed
  *   loads      the CPU use and the request rate of the baseline are within 20 % of the flood's
- *   slowdown   the p99 of the other function's requests, and of its calls, is within three times that of the baseline
- *   flood      of the delayed calls, the large calls and the synchronous requests, some are accepted and some are refused
- *   levels     the disk and the memory of NATS grow by less than a quarter and 32 MiB in the last third of the flood
+ *   slowdown   the p99 of the other function's requests, and of its calls, is within three times that of the
+ *              baseline
+ *   flood      of the delayed calls, the large calls and the synchronous requests, some are accepted and some
+ *              are refused
+ *   levels     the disk and the memory of NATS grow by less than a quarter and 32 MiB in the last third of
+ *              the flood
  *   memory     NATS stays within the bound that the manual gives for the queue
  *   freed      `baton calls purge` removes all records of the flooded function
  *
- * The flood's records stay in the queue during the baseline, so `slowdown` misses a delay that stored records alone cause. The check `res`
- * ignores memory. A full run takes 8 minutes. A shortened one only reaches each limit, and omits `levels`.
+ * The flood's records stay in the queue during the baseline, so `slowdown` misses a delay that stored records
+ * alone cause. The check `res` ignores memory. A full run takes 8 minutes. A shortened one only reaches each
+ * limit, and omits `levels`.
  */
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -67,7 +72,10 @@ interface Phase {
   readonly isBrief?: boolean;
 }
 
-/** Delayed calls come last: they fill the function's share for good, and then no call is accepted and nothing is evicted. */
+/**
+ * Delayed calls come last: they fill the function's share for good, and then no call is accepted and nothing
+ * is evicted.
+ */
 function phases(factor: number): readonly Phase[] {
   return [
     { kinds: ['failing'], until: [['failing', 'accepted', factor * KEPT.mib]] },

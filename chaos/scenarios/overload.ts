@@ -1,27 +1,34 @@
 /**
- * Real sandboxes on hosts with little CPU get more requests than fit. They must serve what fits, spare their neighbours, and recover.
+ * Real sandboxes on hosts with little CPU get more requests than fit. They must serve what fits, spare their
+ * neighbours, and recover.
  *
- * There are three hosts with 0.4 cores each, which a replica, a worker and its jails share. NATS and the two data planes run outside these
- * quotas. Each host gets one function that computes for 50 ms a request: a JavaScript handler with `concurrency: 1`, Flask under gunicorn,
- * and the handler without a limit. Callers arrive at random, use both data planes, and give up after 5 s. A function's capacity is its
- * better rate with one or two fixed sandboxes, in the same run.
+ * There are three hosts with 0.4 cores each, which a replica, a worker and its jails share. NATS and the two
+ * data planes run outside these quotas. Each host gets one function that computes for 50 ms a request: a
+ * JavaScript handler with `concurrency: 1`, Flask under gunicorn, and the handler without a limit. Callers
+ * arrive at random, use both data planes, and give up after 5 s. A function's capacity is its better rate
+ * with one or two fixed sandboxes, in the same run.
  *
- *   goodput    the load is 2 and then 5 times the capacity, for 25 s each, without retries. In the last 20 s, a function with a limit
- *              serves at least 0.8 times its capacity. The other one's rate is only reported
+ *   goodput    the load is 2 and then 5 times the capacity, for 25 s each, without retries. In the last 20 s,
+ *              a function with a limit serves at least 0.8 times its capacity. The other one's rate is only
+ *              reported
  *   limited    under that load, each host reaches its quota at least half of the time
- *   recovery   the load is 0.55 times the capacity, and 2.8 times for 10 s, and callers try three times. Each function serves 99 % of the
- *              callers who arrive 40 to 60 s after the burst
- *   idle       twelve callers saturate one host, and a second one is idle, or is uncordoned later. The second host responds within 5 s
- *   waiting    ten callers call a function that only waits. It has ten sandboxes within 1.25 times the time that `min: 10` takes on another
- *              host, plus a second
- *   ledger     on each host, a neighbour gets a request a second, and another starts at the burst's peak. No neighbour loses a request
- *   kept       each sandbox that is ready at the start of a fixed scale, an overload or the burst is still ready at its end
+ *   recovery   the load is 0.55 times the capacity, and 2.8 times for 10 s, and callers try three times. Each
+ *              function serves 99 % of the callers who arrive 40 to 60 s after the burst
+ *   idle       twelve callers saturate one host, and a second one is idle, or is uncordoned later. The second
+ *              host responds within 5 s
+ *   waiting    ten callers call a function that only waits. It has ten sandboxes within 1.25 times the time
+ *              that `min: 10` takes on another host, plus a second
+ *   ledger     on each host, a neighbour gets a request a second, and another starts at the burst's peak. No
+ *              neighbour loses a request
+ *   kept       each sandbox that is ready at the start of a fixed scale, an overload or the burst is still
+ *              ready at its end
  *   blameless  no host is avoided or lost, and no sandbox fails
  *   watchdog   no process is restarted
  *   faults     there is no election
  *
- * The run draws the offered and the served rates in `chaos-overload-SEED-rates.svg`, and in the report. It takes about five minutes, and
- * ignores the flags for its length. It needs root, jails, and Python with pip and a package index. It has run only with cgroup v1.
+ * The run draws the offered and the served rates in `chaos-overload-SEED-rates.svg`, and in the report. It
+ * takes about five minutes, and ignores the flags for its length. It needs root, jails, and Python with pip
+ * and a package index. It has run only with cgroup v1.
  */
 import { watchedMembers } from '../../src/hosting/local/watched.ts';
 import { killHungProcesses } from '../../src/hosting/watchdog/watchdog.ts';

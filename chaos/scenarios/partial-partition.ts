@@ -1,6 +1,6 @@
 /**
- * Five replicas, of which some pairs cannot reach each other (bug 19 of the catalogue): one that reaches a majority must lead, and the term
- * must not keep rising because another replica hears no leader.
+ * Five replicas, of which some pairs cannot reach each other (bug 19 of the catalogue): one that reaches a
+ * majority must lead, and the term must not keep rising because another replica hears no leader.
  */
 import { connectivities, partitionPartly } from '../faults/partitions.ts';
 import type { Scenario } from '../scenario.ts';

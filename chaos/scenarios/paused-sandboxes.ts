@@ -1,6 +1,6 @@
 /**
- * Leaders, workers and templates are killed while real sandboxes and clones pause and resume. Only requests that are open at a killed
- * worker may fail, and no paused process may be left.
+ * Leaders, workers and templates are killed while real sandboxes and clones pause and resume. Only requests
+ * that are open at a killed worker may fail, and no paused process may be left.
  */
 import { killLeader, killTemplate, killWorker } from '../faults/outages.ts';
 import type { Play } from '../play.ts';
@@ -9,7 +9,10 @@ import { siege } from '../siege.ts';
 import { diedWithSandbox } from '../verifiers/excuses.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 
-/** Each function is called every 3.2 s, and paused in between. The last pauses expire before resources are compared. */
+/**
+ * Each function is called every 3.2 s, and paused in between. The last pauses expire before resources are
+ * compared.
+ */
 const COLD = {
   functions: 8,
   cloned: 4,

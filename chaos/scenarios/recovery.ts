@@ -1,7 +1,8 @@
 /**
- * The leader and a worker are killed in the same instant, under warm traffic, again and again. The next leader knows the killed
- * worker from data planes alone; its endpoints must be gone from all of them within a second, requests to other sandboxes must not be
- * affected, and all replacements must be ready before the killed processes restart.
+ * The leader and a worker are killed in the same instant, under warm traffic, again and again. The next
+ * leader knows the killed worker from data planes alone; its endpoints must be gone from all of them within a
+ * second, requests to other sandboxes must not be affected, and all replacements must be ready before the
+ * killed processes restart.
  */
 import { untilWithdrawn } from '../faults/outages.ts';
 import { Extent } from '../extent.ts';
@@ -15,7 +16,10 @@ const SHORT_ROUNDS = 1;
 const LEADER_TIMEOUT_MS = 10_000;
 const GONE_MS = 1_000;
 const RESTORED_TIMEOUT_MS = 30_000;
-/** "No responders" counts only after a leader's bus has been up for three seconds, and any replica may be the next leader. */
+/**
+ * "No responders" counts only after a leader's bus has been up for three seconds, and any replica may be the
+ * next leader.
+ */
 const CALM_MS = 3_200;
 
 interface Round {

@@ -1,12 +1,14 @@
 /**
- * Two clients deploy one function at once, each with a release command, and the leader is killed in every round. At last a worker is killed
- * during a command. No command may run twice or beside another, and each acknowledged deployment must have run its own.
+ * Two clients deploy one function at once, each with a release command, and the leader is killed in every
+ * round. At last a worker is killed during a command. No command may run twice or beside another, and each
+ * acknowledged deployment must have run its own.
  *
  * It makes 30 deployments. The clients give up attempts, and repeat them.
  *
  *   once, apart  no command began twice, or beside another
  *   ran          the command of each acknowledged deployment has finished
- *   unknown      the command on the killed worker is reported as unknown, and deployments are refused until that worker is back
+ *   unknown      the command on the killed worker is reported as unknown, and deployments are refused until
+ *                that worker is back
  *
  * The check `res` ignores the workers' ports.
  */

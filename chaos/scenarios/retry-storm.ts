@@ -1,6 +1,6 @@
 /**
- * All sandboxes of a function fail at once, for longer than requests wait. The function's retry budget must bound second tries, so that
- * retries do not keep the sandboxes from recovering.
+ * All sandboxes of a function fail at once, for longer than requests wait. The function's retry budget must
+ * bound second tries, so that retries do not keep the sandboxes from recovering.
  *
  * For 8 s, the sandboxes reset every connection. Retries may add at most 10 %, plus ten for each data plane.
  */

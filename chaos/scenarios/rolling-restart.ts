@@ -1,6 +1,6 @@
 /**
- * An operator restarts all processes gracefully, one after the other: only requests that reach a data plane just as it closes may be
- * affected.
+ * An operator restarts all processes gracefully, one after the other: only requests that reach a data plane
+ * just as it closes may be affected.
  *
  * Every process, including NATS, must exit by itself after SIGTERM.
  */

@@ -1,10 +1,12 @@
 /**
- * `baton run f -- cat` returns a gibibyte unchanged across a leader kill, with bounded memory in every process and no further election.
- * Before that, `baton run f -- true` is timed against `baton invoke` of a cold program.
+ * `baton run f -- cat` returns a gibibyte unchanged across a leader kill, with bounded memory in every
+ * process and no further election. Before that, `baton run f -- true` is timed against `baton invoke` of a
+ * cold program.
  *
  *   start   the median is at most 300 ms above that of `baton invoke`; the two take turns
  *   output  the output equals the input, which is 128 MiB in a campaign
- *   memory  no process grows by more than 192 MiB, the command line included. This replaces the check of memory in `res`
+ *   memory  no process grows by more than 192 MiB, the command line included. This replaces the check of
+ *           memory in `res`
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { execFile } from 'node:child_process';

@@ -1,4 +1,7 @@
-/** Sandboxes are killed one by one during requests: their worker must report it, others take over, and they must be replaced. */
+/**
+ * Sandboxes are killed one by one during requests: their worker must report it, others take over, and they
+ * must be replaced.
+ */
 import { crashSandbox } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

@@ -1,7 +1,7 @@
 /**
- * The connection to one sandbox of a function is slow, narrow, sliced, refused, reset or silent. Requests must go to another one where that
- * is possible. Only those that were sent to a silent sandbox, or were reset when the retry budget was used up, may fail; other functions
- * must not be affected.
+ * The connection to one sandbox of a function is slow, narrow, sliced, refused, reset or silent. Requests
+ * must go to another one where that is possible. Only those that were sent to a silent sandbox, or were reset
+ * when the retry budget was used up, may fail; other functions must not be affected.
  */
 import { ailDoor, doorKinds } from '../faults/doors.ts';
 import type { Scenario } from '../scenario.ts';

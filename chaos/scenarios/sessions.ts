@@ -1,9 +1,9 @@
 /**
- * Long responses, queued jobs, WebSockets and sessions stay open while the load rises and falls, functions are deployed, and leaders are
- * killed.
+ * Long responses, queued jobs, WebSockets and sessions stay open while the load rises and falls, functions
+ * are deployed, and leaders are killed.
  *
- * No response that was cut off may look complete. Only a deployment may cut work or end a session. Functions must shrink again, and stay
- * within `max`.
+ * No response that was cut off may look complete. Only a deployment may cut work or end a session. Functions
+ * must shrink again, and stay within `max`.
  */
 import { Extent } from '../extent.ts';
 import { judge } from '../judgement.ts';

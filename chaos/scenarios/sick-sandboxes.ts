@@ -1,8 +1,10 @@
 /**
- * Of four sandboxes under steady load, one after the other hangs, spins or returns only 503, and each time the leader is killed. It must
- * lose its requests in time, and be replaced. Then all four fail alike, and none may be restarted.
+ * Of four sandboxes under steady load, one after the other hangs, spins or returns only 503, and each time
+ * the leader is killed. It must lose its requests in time, and be replaced. Then all four fail alike, and
+ * none may be restarted.
  *
- * A sandbox has lost its requests once its share is below 2 %. The limits are the times that the manual gives for replacing a sandbox.
+ * A sandbox has lost its requests once its share is below 2 %. The limits are the times that the manual gives
+ * for replacing a sandbox.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import { pick } from '../draw.ts';
@@ -20,7 +22,10 @@ import {
   type Sickness,
 } from '../workloads/sick-function.ts';
 
-/** The time after which a sick sandbox has lost its requests, as docs/functions/debugging.md#sandboxes-that-hang-or-fail states it. */
+/**
+ * The time after which a sick sandbox has lost its requests, as
+ * docs/functions/debugging.md#sandboxes-that-hang-or-fail states it.
+ */
 const BOUND_MS: Readonly<Record<Sickness, number>> = {
   errors: 2_000,
   spins: TIMEOUT_MS + 2_000,

@@ -1,6 +1,6 @@
 /**
- * Hundreds of callers never finish their requests (slowloris), and others read their responses very slowly: their connections must be closed
- * in time, and other requests must not be affected.
+ * Hundreds of callers never finish their requests (slowloris), and others read their responses very slowly:
+ * their connections must be closed in time, and other requests must not be affected.
  *
  * There are 200 callers of the first kind and 20 of the second. Their slots must be freed too.
  */

@@ -1,16 +1,19 @@
 /**
- * Replicas with a tenth of a core and large tables: each handover and each kill gives one new leader, whatever work its term brings.
+ * Replicas with a tenth of a core and large tables: each handover and each kill gives one new leader,
+ * whatever work its term brings.
  *
- * It stores 10,000 functions, 100,000 results, 1,000 certificates and a full audit list. It then limits the replicas, transfers leadership
- * ten times and kills the leader five times, under warm requests. A client reads the large tables in each term.
+ * It stores 10,000 functions, 100,000 results, 1,000 certificates and a full audit list. It then limits the
+ * replicas, transfers leadership ten times and kills the leader five times, under warm requests. A client
+ * reads the large tables in each term.
  *
  *   faults    each fault gave exactly one new leader
  *   tables    the last leader has counted all results, and lists all other rows
  *   limited   the kernel throttled every replica
  *   watchdog  no process is restarted as hung
  *
- * `longestGapMs` in the JSON is the longest gap between a leader's heartbeats. The limit stops all threads of a replica for 90 ms of every
- * 100, so it delays keep-alives too. The check `res` ignores memory. The scenario needs root, and the CPU controller of cgroup v1 or v2.
+ * `longestGapMs` in the JSON is the longest gap between a leader's heartbeats. The limit stops all threads of
+ * a replica for 90 ms of every 100, so it delays keep-alives too. The check `res` ignores memory. The
+ * scenario needs root, and the CPU controller of cgroup v1 or v2.
  */
 import { watchedMembers } from '../../src/hosting/local/watched.ts';
 import { killHungProcesses } from '../../src/hosting/watchdog/watchdog.ts';

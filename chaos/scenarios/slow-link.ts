@@ -1,6 +1,6 @@
 /**
- * The links of one host are slow, or narrow, in both directions. A leader whose answers take half an election timeout must stay the leader;
- * nothing may be lost, and no backlog may remain.
+ * The links of one host are slow, or narrow, in both directions. A leader whose answers take half an election
+ * timeout must stay the leader; nothing may be lost, and no backlog may remain.
  *
  * A slow link has 20 to 60 ms of latency each way, and a narrow one 64 to 256 KB/s.
  */

@@ -1,4 +1,7 @@
-/** A worker is killed with its sandboxes: others must take over, every data plane must drop its endpoints, and its sandboxes must be replaced. */
+/**
+ * A worker is killed with its sandboxes: others must take over, every data plane must drop its endpoints, and
+ * its sandboxes must be replaced.
+ */
 import { killWorker } from '../faults/outages.ts';
 import type { Scenario } from '../scenario.ts';
 import { siege } from '../siege.ts';

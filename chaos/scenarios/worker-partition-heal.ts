@@ -1,7 +1,7 @@
 /**
- * A worker is cut off from its NATS server, or with its whole host from the others, for longer than the suspicion interval. Its sandboxes
- * must keep serving data planes that still have their endpoints. They are replaced, and when the worker is back the surplus must be
- * drained.
+ * A worker is cut off from its NATS server, or with its whole host from the others, for longer than the
+ * suspicion interval. Its sandboxes must keep serving data planes that still have their endpoints. They are
+ * replaced, and when the worker is back the surplus must be drained.
  */
 import { partitionWorker, partitionWorkerHost } from '../faults/partitions.ts';
 import type { Scenario } from '../scenario.ts';

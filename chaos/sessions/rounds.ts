@@ -1,4 +1,7 @@
-/** The rounds of the scenario `sessions`. Each function goes through a wave of load and a deployment, and leaders are killed meanwhile. */
+/**
+ * The rounds of the scenario `sessions`. Each function goes through a wave of load and a deployment, and
+ * leaders are killed meanwhile.
+ */
 import type { Prng } from '../../src/lib/prng.ts';
 import type { SessionsHistory } from '../verifiers/sessions.ts';
 import { Clients, ENDLESS_MS, STEADY } from './clients.ts';

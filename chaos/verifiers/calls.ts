@@ -1,9 +1,11 @@
 /**
  * Checks a history of asynchronous calls, once none is open. The simulator shares {@link wrongEnds}.
  *
- *   ENDS-ONCE   a call that got a 202 has a final state, no caller has seen another, and its runs agree with it;
+ *   ENDS-ONCE   a call that got a 202 has a final state, no caller has seen another, and its runs agree with
+ *               it;
  *   RUNS-ONCE   no attempt runs twice;
- *   EXPLAINED   a call runs again only after a failed response, or after a kill that could interrupt its previous run;
+ *   EXPLAINED   a call runs again only after a failed response, or after a kill that could interrupt its
+ *               previous run;
  *   FOLLOW-UP   each success and failure makes exactly one call to `onSuccess` or `onFailure`.
  */
 import type { FaultBand } from '../histories/chronicle.ts';
@@ -81,11 +83,15 @@ export function wrongOutcomes(
   );
 }
 
-/** A request that was sent before a kill may start this much later, and a sandbox outlives its worker by less. */
+/**
+ * A request that was sent before a kill may start this much later, and a sandbox outlives its worker by less.
+ */
 const IN_TRANSIT_MS = 1_000;
 /** From a response until its outcome is stored. */
 const WRITE_MS = 1_500;
-/** The same from the end of an outage of the queue: a write times out after 3 s, and is repeated within 0.5 s. */
+/**
+ * The same from the end of an outage of the queue: a write times out after 3 s, and is repeated within 0.5 s.
+ */
 const LATE_WRITE_MS = 3_500;
 
 export interface Repeats {
@@ -94,7 +100,10 @@ export interface Repeats {
   readonly wrong: readonly string[];
 }
 
-/** EXPLAINED, and the agreement of each final state with the last response. A kill of a leader or of a NATS server explains nothing. */
+/**
+ * EXPLAINED, and the agreement of each final state with the last response. A kill of a leader or of a NATS
+ * server explains nothing.
+ */
 export function explainRuns(
   { runs, statuses }: CallHistory<TimedRun>,
   faults: readonly FaultBand[],

@@ -1,6 +1,6 @@
 /**
- * CONV: once faults have stopped, desired = placed = every data plane's view = the workers' sandboxes (R1). Sandboxes are
- * compared by id, the ready ones of the leader's table with all others.
+ * CONV: once faults have stopped, desired = placed = every data plane's view = the workers' sandboxes (R1).
+ * Sandboxes are compared by id, the ready ones of the leader's table with all others.
  */
 export interface Views {
   /** The leader's sandboxes, in any state. */

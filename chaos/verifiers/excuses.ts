@@ -28,8 +28,9 @@ export interface Ending {
 }
 
 /**
- * The request was sent after its data plane had begun to shut down, over a connection that was closed at that moment: HTTP/1.1 cannot
- * announce that to an idle client (RFC 9112, section 9.3.1). Earlier requests must be served.
+ * The request was sent after its data plane had begun to shut down, over a connection that was closed at that
+ * moment: HTTP/1.1 cannot announce that to an idle client (RFC 9112, section 9.3.1). Earlier requests must be
+ * served.
  */
 export function metTheEnd(endings: readonly Ending[], { cause, via, leftMs, endMs }: Failure): boolean {
   return (
@@ -41,8 +42,8 @@ export function metTheEnd(endings: readonly Ending[], { cause, via, leftMs, endM
 }
 
 /**
- * The request went to a data plane without descriptors, whose connection was not accepted or which answered that it has no capacity. The
- * client may read that a little after the data plane has recovered.
+ * The request went to a data plane without descriptors, whose connection was not accepted or which answered
+ * that it has no capacity. The client may read that a little after the data plane has recovered.
  */
 export function hadNoDescriptor(
   faults: readonly FaultBand[],
@@ -81,7 +82,10 @@ export function diedWithSandbox(
 
 /** A data plane's errors for a request without a proper answer from its sandbox. */
 const UNANSWERED: ReadonlySet<string> = new Set(['504 function-timeout', '502 sandbox-crashed']);
-/** The request went to the sandbox that was silent or reset its connections, during that fault or just before it. */
+/**
+ * The request went to the sandbox that was silent or reset its connections, during that fault or just before
+ * it.
+ */
 export function sentIntoSilence(
   faults: readonly FaultBand[],
   { function: name, cause, dueMs }: Failure,

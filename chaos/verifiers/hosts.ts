@@ -1,4 +1,7 @@
-/** The checks and figures of faults of whole hosts. A limit on a time holds for the median of the faults, and any other for each fault. */
+/**
+ * The checks and figures of faults of whole hosts. A limit on a time holds for the median of the faults, and
+ * any other for each fault.
+ */
 import { distribution, type Distribution } from '../../cluster/testbed/latencies.ts';
 import { verdict, type Verdict } from './verdict.ts';
 
@@ -28,7 +31,10 @@ export interface Observation {
   readonly work: Work;
   /** When it was due, from the beginning of the fault. */
   readonly atMs: number;
-  /** Until the response, or until the start of a call or tick. For a stream and a process, the longest silence. */
+  /**
+   * Until the response, or until the start of a call or tick. For a stream and a process, the longest
+   * silence.
+   */
   readonly ms: number;
   /** Empty: it succeeded. */
   readonly failure: string;

@@ -16,7 +16,9 @@ export interface ClientRequest {
   readonly dueMs: number;
 }
 
-/** `served`, or why not: the platform's own reason, the function's status, or what happened to the connection. */
+/**
+ * `served`, or why not: the platform's own reason, the function's status, or what happened to the connection.
+ */
 export type Cause = string;
 
 export const SERVED: Cause = 'served';

@@ -1,7 +1,8 @@
 /**
- * Is there one order of the operations, each at some moment between its call and its return, that a single copy could have
- * executed? Wing & Gong's search with Lowe's memory of (operations done, state) pairs ("Testing for linearizability", 2017).
- * An operation with an unknown outcome may have happened at any moment after its call, or never.
+ * Is there one order of the operations, each at some moment between its call and its return, that a single
+ * copy could have executed? Wing & Gong's search with Lowe's memory of (operations done, state) pairs
+ * ("Testing for linearizability", 2017). An operation with an unknown outcome may have happened at any moment
+ * after its call, or never.
  */
 export interface Operation<Input, Output> {
   /** The client, for pictures. */
@@ -16,7 +17,10 @@ export interface Operation<Input, Output> {
 
 export interface Model<State, Input, Output> {
   readonly initial: State;
-  /** The state after it; undefined: with this output it could not have happened here. An undefined output fits any. */
+  /**
+   * The state after it; undefined: with this output it could not have happened here. An undefined output fits
+   * any.
+   */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
   /** Equal states have equal keys. */
   key(state: State): string;
@@ -135,7 +139,10 @@ function waiting<Input, Output>(
   return list;
 }
 
-/** Calls and returns in the order of time; at the same moment calls come first, which allows more orders, never fewer. */
+/**
+ * Calls and returns in the order of time; at the same moment calls come first, which allows more orders,
+ * never fewer.
+ */
 function link<Input, Output>(history: readonly Operation<Input, Output>[]): Node<Input, Output> {
   const events: { readonly atMs: number; readonly node: Node<Input, Output> }[] = [];
   for (const [index, operation] of history.entries()) {

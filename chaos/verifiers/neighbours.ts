@@ -7,7 +7,10 @@ const MOST_SLOWDOWN = 3;
 const LEAST_SAMPLES = 101;
 /** The load outside the cluster may differ from the flood by this share. */
 const LOAD_TOLERANCE = 0.2;
-/** The last third of a flood may exceed the peak before it by this much, since NATS frees blocks and memory in steps. */
+/**
+ * The last third of a flood may exceed the peak before it by this much, since NATS frees blocks and memory in
+ * steps.
+ */
 const GROWTH = { factor: 1.25, mib: 32 } as const;
 
 export interface FloodCount {
@@ -17,7 +20,10 @@ export interface FloodCount {
   readonly refused: Record<string, number>;
 }
 
-/** A flood that stays below a limit, or never gets in, proves nothing. @param refusals the code that each kind must have met */
+/**
+ * A flood that stays below a limit, or never gets in, proves nothing.
+ * @param refusals the code that each kind must have met
+ */
 export function judgeFlood(
   counts: Readonly<Partial<Record<string, FloodCount>>>,
   refusals: Readonly<Record<string, string>>,
@@ -55,7 +61,10 @@ export interface Comparison {
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** A heavier baseline would hide a slowdown, and a lighter one would blame the cluster for the machine's limits. */
+/**
+ * A heavier baseline would hide a slowdown, and a lighter one would blame the cluster for the machine's
+ * limits.
+ */
 export function judgeLoads({ baseline, flooded }: Comparison): Verdict {
   const compare = (unit: string, digits: number, amountOf: (turn: Turn) => number): Verdict => {
     const perSecond = (turns: readonly Turn[]): number =>

@@ -35,7 +35,10 @@ interface Present {
 
 export type RegistryState = Absent | Present;
 
-/** The uid must be the known one, or, if none is known, higher than all earlier ones. @returns undefined: it is impossible */
+/**
+ * The uid must be the known one, or, if none is known, higher than all earlier ones.
+ * @returns undefined: it is impossible
+ */
 function sameUid({ pastUid, uid }: Present, told: number): number | undefined {
   if (uid !== 0) return uid === told ? told : undefined;
   return told > pastUid ? told : undefined;

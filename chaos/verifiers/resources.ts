@@ -5,7 +5,10 @@ export interface Usage {
   /** Listening TCP sockets. */
   readonly ports: number;
   readonly threads: number;
-  /** The process and its descendants, without stem cells: their number follows the rate of starts, and shows in `fds`. */
+  /**
+   * The process and its descendants, without stem cells: their number follows the rate of starts, and shows
+   * in `fds`.
+   */
   readonly processes: number;
 }
 

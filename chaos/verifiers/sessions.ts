@@ -1,4 +1,7 @@
-/** The rules for long responses and sessions. The scenario `sessions` and the simulator both record such a history. */
+/**
+ * The rules for long responses and sessions. The scenario `sessions` and the simulator both record such a
+ * history.
+ */
 import { verdict, type Verdict } from './verdict.ts';
 
 /** `early`: a normal end without the response's last event. `left`: its client has disconnected. */

@@ -1,6 +1,6 @@
 /**
- * Cold starts in flight when a leader dies: every request is served, and sandboxes started ≤ demand + functions. Each function may have one
- * more, for a create that was in flight and in no report.
+ * Cold starts in flight when a leader dies: every request is served, and sandboxes started ≤ demand +
+ * functions. Each function may have one more, for a create that was in flight and in no report.
  */
 import { verdict, type Verdict } from './verdict.ts';
 

@@ -9,7 +9,10 @@ const TOP = 46;
 const escape = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 
-/** Green: in the longest order that was found, by its number; red: what could not follow it; grey: everything else. */
+/**
+ * Green: in the longest order that was found, by its number; red: what could not follow it; grey: everything
+ * else.
+ */
 export function timelineSvg<Input, Output>(
   title: string,
   history: readonly Operation<Input, Output>[],

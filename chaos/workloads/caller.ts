@@ -1,9 +1,10 @@
 /**
- * Sends requests to functions through data planes, over one set of pooled connections for all workloads, and enters each in
- * the ledger. It expects that a function answers with its own name.
+ * Sends requests to functions through data planes, over one set of pooled connections for all workloads, and
+ * enters each in the ledger. It expects that a function answers with its own name.
  *
  *   CA1  a request whose connection was refused goes to the next data plane, as behind any load balancer;
- *   CA2  nothing else is retried, except a stream that HTTP/2 has refused: failures count as a user would see them.
+ *   CA2  nothing else is retried, except a stream that HTTP/2 has refused: failures count as a user would see
+ *        them.
  */
 import type { Chronicle } from '../histories/chronicle.ts';
 import { SERVED, type Cause, type LastTry, type Ledger } from '../verifiers/ledger.ts';
@@ -48,7 +49,8 @@ export class Caller {
   call(call: Call): void {
     const { workload, function: name, dueMs } = call;
     const id = this.#options.ledger.begin({ workload, function: name, via: this.#via(call.turn), dueMs });
-    // Sent after reading sockets: on a busy machine this process would otherwise use connections that have been closed already.
+    // Sent after reading sockets: on a busy machine this process would otherwise use connections that have
+    // been closed already.
     setImmediate(() => this.#send(id, call, 0));
   }
 

@@ -1,4 +1,7 @@
-/** Clients of asynchronous calls. They submit through all data planes, repeat with an `Idempotency-Key` until the 202, and watch or cancel some calls. */
+/**
+ * Clients of asynchronous calls. They submit through all data planes, repeat with an `Idempotency-Key` until
+ * the 202, and watch or cancel some calls.
+ */
 import { Agent, type Dispatcher } from 'undici';
 import { BatonError, explain } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -15,7 +18,9 @@ const PATIENCE_MS = 120_000;
 /** Longer than a leader waits for a silent data plane. */
 const LONG_MS = 18_000;
 const LARGE_BYTES = 921_600;
-/** Each client sends one large body, and asks for one large result, in this many calls. They do so in a burst. */
+/**
+ * Each client sends one large body, and asks for one large result, in this many calls. They do so in a burst.
+ */
 const LARGE_EVERY = 100;
 
 export class CallClients {
@@ -66,7 +71,10 @@ export class CallClients {
     return statuses;
   }
 
-  /** Adds each one that is incomplete to {@link wrong}. @returns the number of large results of calls that succeeded */
+  /**
+   * Adds each one that is incomplete to {@link wrong}.
+   * @returns the number of large results of calls that succeeded
+   */
   async checkLargeResults(statuses: ReadonlyMap<string, CallStatus>): Promise<number> {
     const ids = this.#largeResults.filter((id) => statuses.get(id)?.state === 'succeeded');
     for (const id of ids) {

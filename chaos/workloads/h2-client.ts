@@ -1,4 +1,7 @@
-/** Requests over HTTP/2, as a browser sends them: many on one connection. Only a request that the server has refused unread is sent again. */
+/**
+ * Requests over HTTP/2, as a browser sends them: many on one connection. Only a request that the server has
+ * refused unread is sent again.
+ */
 import { connect, constants, type ClientHttp2Session, type SecureClientSessionOptions } from 'node:http2';
 import { CLOSED, type Answer } from '../../cluster/testbed/caller.ts';
 

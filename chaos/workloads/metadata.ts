@@ -1,6 +1,7 @@
 /**
- * Clients that register, update, delete and read the same few names through every replica, and keep what they did and saw.
- * A mutation is retried under its request id, through one replica after the other: with all its retries it is one operation.
+ * Clients that register, update, delete and read the same few names through every replica, and keep what they
+ * did and saw. A mutation is retried under its request id, through one replica after the other: with all its
+ * retries it is one operation.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
@@ -31,7 +32,9 @@ export interface MetadataClient {
   readonly name: string;
   /** Calls only replicas that do not lead. */
   readonly avoidsLeader: boolean;
-  /** Calls any running replica and never retries, so that its outcome stays unknown when the answer is lost. */
+  /**
+   * Calls any running replica and never retries, so that its outcome stays unknown when the answer is lost.
+   */
   readonly isImpatient: boolean;
 }
 
@@ -213,7 +216,10 @@ export class MetadataWorkload {
   }
 }
 
-/** Of ten: four reads, five registrations, one delete; a third of the registrations say which generation they replace. */
+/**
+ * Of ten: four reads, five registrations, one delete; a third of the registrations say which generation they
+ * replace.
+ */
 function drawInput(random: Prng, version: string, generation: number): RegistryInput {
   const roll = random.below(10);
   if (roll < 4) return { kind: 'get' };

@@ -4,7 +4,10 @@ import { H2Client, type Outcome } from './h2-client.ts';
 
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** Each call chooses for one request. The sequence has no period: strict turns would tie a data plane or a function to one protocol. */
+/**
+ * Each call chooses for one request. The sequence has no period: strict turns would tie a data plane or a
+ * function to one protocol.
+ */
 export function halfOverHttp2(): () => boolean {
   let requests = 0;
   return () => (requests++ * GOLDEN_RATIO) % 1 >= 0.5;

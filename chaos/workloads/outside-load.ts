@@ -1,4 +1,6 @@
-/** Plain servers that take a flood in place of the cluster, and use the CPU time that the cluster used for it. */
+/**
+ * Plain servers that take a flood in place of the cluster, and use the CPU time that the cluster used for it.
+ */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +16,8 @@ export class OutsideLoad {
   async start(): Promise<void> {
     const program = fileURLToPath(new URL('./plain-server.ts', import.meta.url));
     while (this.#servers.length < SERVERS) {
-      // Linux may share the CPU by session (sched(7), autogroup), and each process of the cluster has its own.
+      // Linux may share the CPU by session (sched(7), autogroup), and each process of the cluster has its
+      // own.
       const server = fork(program, { detached: true });
       this.#servers.push(server);
       const [port] = await once(server, 'message', { signal: AbortSignal.timeout(START_TIMEOUT_MS) });

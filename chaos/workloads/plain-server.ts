@@ -1,6 +1,6 @@
 /**
- * A process of {@link OutsideLoad}. It responds to every request, and uses the share of a core that its parent last sent. It sends its port
- * to the parent, and exits with it.
+ * A process of {@link OutsideLoad}. It responds to every request, and uses the share of a core that its
+ * parent last sent. It sends its port to the parent, and exits with it.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,4 +1,7 @@
-/** Deployments whose release command appends to a file, sent by a client that often gives up an attempt and repeats it. */
+/**
+ * Deployments whose release command appends to a file, sent by a client that often gives up an attempt and
+ * repeats it.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writtenToWire } from '../../src/api/client/client.ts';

@@ -1,4 +1,6 @@
-/** A function that appends each of its runs to a file, which survives all kills, and the reader of that file. */
+/**
+ * A function that appends each of its runs to a file, which survives all kills, and the reader of that file.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Play } from '../play.ts';

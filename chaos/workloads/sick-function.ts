@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { Load, steadily, type Send } from '../../cluster/testbed/load.ts';
 import type { Play } from '../play.ts';
 
-/** `hangs`: the handler never returns, and the event loop runs. `spins`: an endless loop. `errors`: every response is a 503. */
+/**
+ * `hangs`: the handler never returns, and the event loop runs. `spins`: an endless loop. `errors`: every
+ * response is a 503.
+ */
 export type Sickness = 'hangs' | 'spins' | 'errors';
 
 export const SICK_FUNCTION = 'sick';
@@ -51,7 +54,9 @@ export class SickFunction {
     );
   }
 
-  /** Round robin is the hardest case: other policies avoid a sandbox with many open requests by themselves. */
+  /**
+   * Round robin is the hardest case: other policies avoid a sandbox with many open requests by themselves.
+   */
   static async deploy({ stage }: Pick<Play, 'stage'>): Promise<void> {
     const file = join(stage.directory, `${SICK_FUNCTION}.mjs`);
     writeFileSync(file, HANDLER);

@@ -49,7 +49,10 @@ export async function fillTables(play: Play): Promise<void> {
   await untilCounted(stage);
 }
 
-/** One real call for each function, and copies of its result: as many real calls would take a quarter of an hour on a busy machine. */
+/**
+ * One real call for each function, and copies of its result: as many real calls would take a quarter of an
+ * hour on a busy machine.
+ */
 async function storeResults(play: Play): Promise<void> {
   const { stage } = play;
   for (const index of upTo(CALLED))
@@ -102,7 +105,10 @@ async function countResults({ api }: Stage): Promise<number> {
   return rows.reduce((sum, { results }) => sum + results, 0);
 }
 
-/** Reads the status, the whole lists and the leader's metrics, one after the other. @returns the sizes that they show */
+/**
+ * Reads the status, the whole lists and the leader's metrics, one after the other.
+ * @returns the sizes that they show
+ */
 export async function readTables(stage: Stage, leader: string): Promise<TableSizes> {
   const { api } = stage;
   const { functions } = await api.call('getStatus', {}, TIMEOUT_MS);

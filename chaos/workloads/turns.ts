@@ -1,6 +1,6 @@
 /**
- * A flood and an equal load outside the cluster, in turns, so that other load on the machine affects both alike. The leader is killed once
- * in each turn.
+ * A flood and an equal load outside the cluster, in turns, so that other load on the machine affects both
+ * alike. The leader is killed once in each turn.
  */
 import { killLeader } from '../faults/outages.ts';
 import type { Play } from '../play.ts';

@@ -1,6 +1,6 @@
 /**
- * Warm traffic in an open loop: requests are due at a fixed rate, independent of earlier ones, and latency counts from when they were due.
- * They go through all data planes and to all functions in turn.
+ * Warm traffic in an open loop: requests are due at a fixed rate, independent of earlier ones, and latency
+ * counts from when they were due. They go through all data planes and to all functions in turn.
  */
 import { Latencies } from '../../cluster/testbed/latencies.ts';
 import { Load, steadily, type Send } from '../../cluster/testbed/load.ts';

@@ -1,8 +1,9 @@
 /**
- * `npm run demo [-- --json FILE]`: a failover on real processes, with timings. Exit code 1: an expectation failed.
+ * `npm run demo [-- --json FILE]`: a failover on real processes, with timings. Exit code 1: an expectation
+ * failed.
  *
- * It deploys examples, kills the leader under load, and counts the failed requests. Then it deploys examples/shop, and kills the next leader
- * while asynchronous calls are open. `--svg FILE` saves a chart.
+ * It deploys examples, kills the leader under load, and counts the failed requests. Then it deploys
+ * examples/shop, and kills the next leader while asynchronous calls are open. `--svg FILE` saves a chart.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -69,7 +69,10 @@ export class Stage {
     return this.cluster.dataPlanes.map(({ url }) => `${url}/function/${name}`);
   }
 
-  /** Closed loops, `loops` for each data plane. They pause after each response, so that the machine is not saturated. */
+  /**
+   * Closed loops, `loops` for each data plane. They pause after each response, so that the machine is not
+   * saturated.
+   */
   traffic(path: string, loops: number, pauseMs: number): Traffic {
     const urls = this.cluster.dataPlanes.map(({ url }) => url);
     const caller = new Caller(urls, REQUEST_TIMEOUT_MS);

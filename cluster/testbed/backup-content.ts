@@ -1,4 +1,7 @@
-/** Compares backups of one state. Their files differ, because each backup and each restore adds to the audit list. */
+/**
+ * Compares backups of one state. Their files differ, because each backup and each restore adds to the audit
+ * list.
+ */
 import { open } from 'node:fs/promises';
 import { readBackup } from '../../src/api/client/client-restore.ts';
 import { entriesOf } from '../../src/api/client/restore-check.ts';

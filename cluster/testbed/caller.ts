@@ -1,6 +1,7 @@
 /**
- * A minimal HTTP/1.1 client of data planes: GET and POST over keep-alive connections, one request at a time on each, and no retries. It takes
- * a fraction of the CPU of a full client, because the load must not disturb what is measured on the same machine.
+ * A minimal HTTP/1.1 client of data planes: GET and POST over keep-alive connections, one request at a time
+ * on each, and no retries. It takes a fraction of the CPU of a full client, because the load must not disturb
+ * what is measured on the same machine.
  */
 import { connect, type Socket } from 'node:net';
 import { systemClock } from '../../src/os/clock.ts';
@@ -91,7 +92,10 @@ export class Caller {
     return (turn, onEnd) => this.get(turn, pathOf(turn), (answer) => onEnd(failureOf(answer)));
   }
 
-  /** Opens this many connections to each server before a measurement, because a busy data plane accepts new ones slowly. */
+  /**
+   * Opens this many connections to each server before a measurement, because a busy data plane accepts new
+   * ones slowly.
+   */
   async connect(connections = 256): Promise<void> {
     const ask = (_: unknown, turn: number): Promise<Answer> =>
       new Promise((resolve) => this.get(turn, '/healthz', resolve));

@@ -1,4 +1,7 @@
-/** The load generator. A request's latency counts from the time when it was due, so it includes any delay of the generator itself. */
+/**
+ * The load generator. A request's latency counts from the time when it was due, so it includes any delay of
+ * the generator itself.
+ */
 import { systemClock } from '../../src/os/clock.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 
@@ -37,11 +40,15 @@ export class Load {
     this.#now = now;
   }
 
-  /** Sends each request when it is due, independent of earlier ones. A slow server delays none, so that all waiting is measured. */
+  /**
+   * Sends each request when it is due, independent of earlier ones. A slow server delays none, so that all
+   * waiting is measured.
+   */
   openLoop(schedule: Schedule): this {
     const beganMs = this.#now();
     const sendDue = (): void => {
-      // Later requests wait for the next turn of the event loop: a generator that falls behind must still read responses and signals.
+      // Later requests wait for the next turn of the event loop: a generator that falls behind must still
+      // read responses and signals.
       const untilMs = this.#now();
       while (!this.#isHalted) {
         const afterMs = schedule(this.sent);
@@ -114,7 +121,10 @@ export function steadily(perSecond: number): Schedule {
   return (n) => (n * 1_000) / perSecond;
 }
 
-/** Due times of a Poisson process in which `count` requests arrive in `count / perSecond` seconds. They are independent and uniform then. */
+/**
+ * Due times of a Poisson process in which `count` requests arrive in `count / perSecond` seconds. They are
+ * independent and uniform then.
+ */
 export function poissonArrivals(random: Prng, perSecond: number, count: number): number[] {
   const lastsMs = (count / perSecond) * 1_000;
   return Array.from({ length: count }, () => random.float() * lastsMs).sort((a, b) => a - b);

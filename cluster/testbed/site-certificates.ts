@@ -14,10 +14,16 @@ const DAY_MS = 86_400_000;
 
 export const hostOf = (index: number): string => `site-${`${index}`.padStart(5, '0')}.example.com`;
 
-/** From the end of the signed part to the signature: its algorithm, and the header of its bit string (RFC 5280, section 4.1). */
+/**
+ * From the end of the signed part to the signature: its algorithm, and the header of its bit string (RFC
+ * 5280, section 4.1).
+ */
 const SIGNATURE_HEADER_BYTES = 15;
 
-/** The certificate of the first host, signed again for another. Issuing each one would take minutes. @returns PEM */
+/**
+ * The certificate of the first host, signed again for another. Issuing each one would take minutes.
+ * @returns PEM
+ */
 function copyFor(index: number, first: Buffer, signer: KeyObject): string {
   const der = Buffer.from(first);
   der.write(hostOf(index), der.indexOf(hostOf(0)));

@@ -1,4 +1,7 @@
-/** The cluster of benchmarks, chaos tests and the demo: a local cluster whose processes are started, stopped and observed one by one. */
+/**
+ * The cluster of benchmarks, chaos tests and the demo: a local cluster whose processes are started, stopped
+ * and observed one by one.
+ */
 import { execFile } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -121,7 +124,8 @@ export class Testbed {
     this.signal.throwIfAborted();
   }
 
-  // ---- members ------------------------------------------------------------------------------------------------------
+  // ---- members
+  // ------------------------------------------------------------------------------------------------------
 
   /** The configuration with only those processes that take part now. */
   protected get present(): LocalCluster {
@@ -159,7 +163,8 @@ export class Testbed {
     return logTail(join(this.directory, id), LOG_LINES).replaceAll('\n', ' | ');
   }
 
-  // ---- processes ----------------------------------------------------------------------------------------------------
+  // ---- processes
+  // ----------------------------------------------------------------------------------------------------
 
   /** Undefined: it does not run. */
   pid(id: string): number | undefined {
@@ -175,7 +180,10 @@ export class Testbed {
     });
   }
 
-  /** Resolves when requests can be served. @param onBus runs when NATS listens, before the other processes start */
+  /**
+   * Resolves when requests can be served.
+   * @param onBus runs when NATS listens, before the other processes start
+   */
   async startAll(progress: Progress, onBus?: () => Promise<void> | undefined): Promise<void> {
     progress(`starting ${this.members.map(({ id }) => id).join(', ')} …`);
     await Promise.all(this.ids('nats').map((id) => this.start(id)));
@@ -244,7 +252,10 @@ export class Testbed {
     }
   }
 
-  /** Sends SIGKILL to these processes at the same time, and waits until they have exited. @returns their pids */
+  /**
+   * Sends SIGKILL to these processes at the same time, and waits until they have exited.
+   * @returns their pids
+   */
   async kill(...ids: string[]): Promise<number[]> {
     const pids = ids.map((id) => this.runningPid(id));
     for (const id of ids) this.away.add(id);
@@ -275,7 +286,8 @@ export class Testbed {
     return readFileSync(this.logPath(id)).subarray(mark).toString('utf8');
   }
 
-  // ---- observation --------------------------------------------------------------------------------------------------
+  // ---- observation
+  // --------------------------------------------------------------------------------------------------
 
   /** A replica's own status; undefined: it does not respond. */
   async status(id: string): Promise<Replica | undefined> {

@@ -61,8 +61,8 @@ function widenClient(session: ClientHttp2Session): void {
 type PingCallback = (error: Error | null) => void;
 
 /**
- * Lets a sign of life end the wait of grpc-js for the reply to a ping. No second ping is sent while a reply is
- * under way, because Node fails the eleventh.
+ * Lets a sign of life end the wait of grpc-js for the reply to a ping. No second ping is sent while a reply
+ * is under way, because Node fails the eleventh.
  * @returns the listener for signs of life
  */
 function sparingPings(session: ClientHttp2Session): () => void {

@@ -93,7 +93,9 @@ export function licensesText(packages: readonly BundledPackage[]): string {
   return `${['# Bundled packages', ...sections].join('\n\n')}\n`;
 }
 
-/** https://cyclonedx.org/docs/1.5/json/. It has no time or serial number, so equal builds give equal files. */
+/**
+ * https://cyclonedx.org/docs/1.5/json/. It has no time or serial number, so equal builds give equal files.
+ */
 export function cycloneDxText(root: string, packages: readonly BundledPackage[]): string {
   const own = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, string>;
   const components = packages.map(({ name, version, license }) => {

@@ -1,6 +1,7 @@
 /**
- * Stores V8's compiled code for a bundle, in a directory of the user. The code runs with that user's rights, so a file or directory that
- * anyone else can write is ignored. No failure here fails a command (docs/internals/adr/0019-processes-are-prebuilt.md).
+ * Stores V8's compiled code for a bundle, in a directory of the user. The code runs with that user's rights,
+ * so a file or directory that anyone else can write is ignored. No failure here fails a command
+ * (docs/internals/adr/0019-processes-are-prebuilt.md).
  */
 import {
   closeSync,
@@ -29,8 +30,8 @@ const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
 /**
- * systemd sets the first variable for a unit with `CacheDirectory=`. A relative path is ignored, also from an empty `HOME`: a project's
- * files must not run as baton's code.
+ * systemd sets the first variable for a unit with `CacheDirectory=`. A relative path is ignored, also from an
+ * empty `HOME`: a project's files must not run as baton's code.
  * @throws Error if there is no absolute path
  */
 function cacheDirectory(): string {
@@ -46,7 +47,10 @@ function isPrivate({ uid, mode }: Stats): boolean {
   return process.geteuid === undefined || (uid === process.geteuid() && (mode & WRITABLE_BY_OTHERS) === 0);
 }
 
-/** With `sudo -E`, root has another user's home. That user could not write to a `.cache` that root has created there. */
+/**
+ * With `sudo -E`, root has another user's home. That user could not write to a `.cache` that root has created
+ * there.
+ */
 function mayCreate(path: string): boolean {
   if (process.geteuid?.() !== 0) return true;
   return existsSync(path) ? statSync(path).uid === 0 : mayCreate(dirname(path));
@@ -55,7 +59,10 @@ function mayCreate(path: string): boolean {
 export class CodeCache {
   readonly #bundle: string;
   readonly #source: Uint8Array;
-  /** It covers V8's version and the present flags. V8 rejects the cache of another processor, which is then replaced. */
+  /**
+   * It covers V8's version and the present flags. V8 rejects the cache of another processor, which is then
+   * replaced.
+   */
   readonly #tag = cachedDataVersionTag();
 
   constructor(bundle: string, source: Uint8Array) {

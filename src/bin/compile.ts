@@ -1,4 +1,7 @@
-/** `node compile.js NAME`: writes all compiled code of a process's bundle to descriptor 3, for {@link ./prebuilt.ts}. */
+/**
+ * `node compile.js NAME`: writes all compiled code of a process's bundle to descriptor 3, for
+ * {@link ./prebuilt.ts}.
+ */
 import { Socket } from 'node:net';
 import { compiled, compileWhatIsLoaded, sourceOf } from './prebuilt.ts';
 

@@ -1,4 +1,7 @@
-/** The commands of `baton host`, which include a host's agent and its supervisor. The build makes one file of them. */
+/**
+ * The commands of `baton host`, which include a host's agent and its supervisor. The build makes one file of
+ * them.
+ */
 import { addHostCommands } from '../cli/commands/hosts/host.ts';
 import { groupCommands } from '../cli/help.ts';
 import { configured, execute, type RootOptions } from '../cli/root.ts';

@@ -1,4 +1,7 @@
-/** Loads the part of the command line that the first argument needs, and runs it. A process keeps all code that it has loaded. */
+/**
+ * Loads the part of the command line that the first argument needs, and runs it. A process keeps all code
+ * that it has loaded.
+ */
 import { fstatSync, writeFileSync } from 'node:fs';
 import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +13,10 @@ import { loadPrebuilt } from './prebuilt.ts';
 import { addProcessCommands } from './process-commands.ts';
 import { addRoleCommands, isRole } from './role-commands.ts';
 
-/** If a name has further addresses, Node gives up on each after 250 ms, which is less than a round trip between some continents. */
+/**
+ * If a name has further addresses, Node gives up on each after 250 ms, which is less than a round trip
+ * between some continents.
+ */
 const ADDRESS_ATTEMPT_MS = 1_000;
 
 /** Node's exit code for a top-level `await` that never ends. */
@@ -62,7 +68,10 @@ function open({ batonVersion, renderError, terminal: streams }: Part): RootOptio
     process.exit(1);
   }
 
-  /** Writes to a file. Node's stream takes a partial write to a full disk for a complete one; writeFileSync continues and gets the error. */
+  /**
+   * Writes to a file. Node's stream takes a partial write to a full disk for a complete one; writeFileSync
+   * continues and gets the error.
+   */
   function outToFile(text: string | Uint8Array): void {
     try {
       writeFileSync(process.stdout.fd, text);
@@ -71,7 +80,8 @@ function open({ batonVersion, renderError, terminal: streams }: Part): RootOptio
     }
   }
 
-  // Without `bigint` the result stays where Node's realpathSync reads it. After a pipe's, it follows no link, and imports are loaded twice.
+  // Without `bigint` the result stays where Node's realpathSync reads it. After a pipe's, it follows no link,
+  // and imports are loaded twice.
   const isToFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
   const terminal: Terminal = isToFile ? { ...streams, out: outToFile } : streams;
 

@@ -1,6 +1,6 @@
 /**
- * Exits with one line if this Node is too old for baton. It imports nothing, and must run before any other module is loaded: with an old
- * Node those fail with a stack trace.
+ * Exits with one line if this Node is too old for baton. It imports nothing, and must run before any other
+ * module is loaded: with an old Node those fail with a stack trace.
  */
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 

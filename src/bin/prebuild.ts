@@ -1,4 +1,7 @@
-/** The last step of `npm run build`: bundles the command line and each process of a cluster into one file ({@link ./prebuilt.ts}). */
+/**
+ * The last step of `npm run build`: bundles the command line and each process of a cluster into one file
+ * ({@link ./prebuilt.ts}).
+ */
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildDashboard } from './build-dashboard.ts';

@@ -1,4 +1,7 @@
-/** The commands that run a process of a cluster, or work on its files. The command line is passed in, because it is loaded from a bundle. */
+/**
+ * The commands that run a process of a cluster, or work on its files. The command line is passed in, because
+ * it is loaded from a bundle.
+ */
 import type { Command } from 'commander';
 import type { Terminal } from '../cli/terminal/terminal.ts';
 import type { DevFlags } from '../dev/dev.ts';

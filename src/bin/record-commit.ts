@@ -1,10 +1,16 @@
-/** A step of every build: writes the commit of the sources to a file, so that the program needs no git to report its version. */
+/**
+ * A step of every build: writes the commit of the sources to a file, so that the program needs no git to
+ * report its version.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { COMMIT_FILE } from './version.ts';
 
-/** `git archive` writes the commit into this file (.gitattributes). npm installs a git URL of a known host from such an archive. */
+/**
+ * `git archive` writes the commit into this file (.gitattributes). npm installs a git URL of a known host
+ * from such an archive.
+ */
 const ARCHIVED_FILE = '.archived-commit';
 
 export function recordCommit(root: string): void {

@@ -1,4 +1,7 @@
-/** The version of this installation: that of package.json, and the commit that the build recorded ({@link ./record-commit.ts}). */
+/**
+ * The version of this installation: that of package.json, and the commit that the build recorded
+ * ({@link ./record-commit.ts}).
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

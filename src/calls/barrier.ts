@@ -1,7 +1,7 @@
 /**
  * A server that led the stream and is cut off answers reads for some seconds, and lacks the latest calls
- * (https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-56.md). It cannot acknowledge a write. So a read that includes
- * a later write includes all calls that were accepted before.
+ * (https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-56.md). It cannot acknowledge a
+ * write. So a read that includes a later write includes all calls that were accepted before.
  */
 import { BatonError } from '../lib/errors.ts';
 import { sleep } from '../lib/waiting.ts';
@@ -25,7 +25,10 @@ export class Barrier {
     this.#random = random;
   }
 
-  /** @returns the `seq` of a write that began after this call; 0: the store is full @throws BatonError as the store does */
+  /**
+   * @returns the `seq` of a write that began after this call; 0: the store is full
+   * @throws BatonError as the store does
+   */
   pass(): Promise<number> {
     return (this.#next ??= this.#write());
   }

@@ -1,9 +1,11 @@
 /**
  * Reads and writes the records of asynchronous calls, for data planes and the leader.
  *
- *   QR1  every write is a compare-and-set against the call's current record, so of two racing transitions one wins;
+ *   QR1  every write is a compare-and-set against the call's current record, so of two racing transitions one
+ *        wins;
  *   QR2  a write whose outcome is unknown is repeated. Its writer recognizes its own record by a nonce;
- *   QR3  an ended call stays in the store for `storedForMs` unless it is evicted or purged, so that a repeated submit with its id finds it.
+ *   QR3  an ended call stays in the store for `storedForMs` unless it is evicted or purged, so that a
+ *        repeated submit with its id finds it.
  */
 import { createHmac } from 'node:crypto';
 import { cancelled, storedForMs } from '../core/calls/transitions.ts';
@@ -27,12 +29,18 @@ import { Barrier } from './barrier.ts';
 
 /** JetStream needs up to 8 s to elect a leader for a stream. */
 const PATIENCE_MS = 12_000;
-/** While the store works off other records. With the patience after it, this ends before the 60 s at which proxies give up. */
+/**
+ * While the store works off other records. With the patience after it, this ends before the 60 s at which
+ * proxies give up.
+ */
 const BUSY_PATIENCE_MS = 40_000;
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 500;
 const INFO_AGE_MS = 1_000;
-/** Shares of the store's size. New calls are refused first, then results are dropped, so that accepted calls can still start and end. */
+/**
+ * Shares of the store's size. New calls are refused first, then results are dropped, so that accepted calls
+ * can still start and end.
+ */
 const FULL = 0.75;
 const NO_RESULTS = 0.9;
 
@@ -178,8 +186,8 @@ export class CallRecords {
   }
 
   /**
-   * Like {@link read}, but never from before the record `seq`. A follower may receive a record from one server before the server that
-   * answers reads has applied it.
+   * Like {@link read}, but never from before the record `seq`. A follower may receive a record from one
+   * server before the server that answers reads has applied it.
    */
   async readSince(
     seq: number,
@@ -196,7 +204,11 @@ export class CallRecords {
     return this.read(id, isPatient, state);
   }
 
-  /** QR1, QR2. @param head its `seq` names the record to replace @throws BatonError; the outcome is unknown, unless `isUnsent` holds */
+  /**
+   * QR1, QR2.
+   * @param head its `seq` names the record to replace
+   * @throws BatonError; the outcome is unknown, unless `isUnsent` holds
+   */
   async write(head: CallHead, content: CallContent, isPatient: Patience): Promise<Written> {
     const record = {
       key: callKey(head.id, head.state),
@@ -230,7 +242,10 @@ export class CallRecords {
     }
   }
 
-  /** Writes the record that follows an attempt. A store that is nearly full keeps no response body and no output. */
+  /**
+   * Writes the record that follows an attempt. A store that is nearly full keeps no response body and no
+   * output.
+   */
   async writeOutcome(
     head: CallHead,
     { request, response, output }: CallContent,
@@ -251,8 +266,10 @@ export class CallRecords {
   }
 
   /**
-   * In a full store the open record is removed first. If the cancellation still does not fit, the call is gone, and the result has `seq` 0.
-   * @returns the call's last record, which has another state if it had already ended; undefined: there is no such call
+   * In a full store the open record is removed first. If the cancellation still does not fit, the call is
+   * gone, and the result has `seq` 0.
+   * @returns the call's last record, which has another state if it had already ended; undefined: there is no
+   *   such call
    */
   async cancel(
     known: CallHead,

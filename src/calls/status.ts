@@ -1,4 +1,7 @@
-/** A call as callers and the functions `onSuccess` and `onFailure` see it (docs/reference/requests.md#asynchronous-calls). */
+/**
+ * A call as callers and the functions `onSuccess` and `onFailure` see it
+ * (docs/reference/requests.md#asynchronous-calls).
+ */
 import {
   RESULT_NOT_KEPT,
   type CallContent,
@@ -28,7 +31,10 @@ export function statusOf(head: CallHead): Readonly<Record<string, unknown>> {
   };
 }
 
-/** The body of a call to `onSuccess` or `onFailure`. Only a failed call still has its request. A body is whole or absent. */
+/**
+ * The body of a call to `onSuccess` or `onFailure`. Only a failed call still has its request. A body is whole
+ * or absent.
+ */
 export function outcomeOf(head: CallHead, content: CallContent): Uint8Array {
   const { response } = content;
   const request = head.state === 'failed' ? content.request : undefined;

@@ -140,7 +140,10 @@ export class Context {
     this.#printedOnce.add(line);
   }
 
-  /** For commands that start and stop processes on this machine. They use the directory, whatever the default context is. */
+  /**
+   * For commands that start and stop processes on this machine. They use the directory, whatever the default
+   * context is.
+   */
   demandLocal(): void {
     for (const flag of ['server', 'context', 'dev'] as const)
       if (this.flags[flag] !== undefined)
@@ -152,7 +155,10 @@ export class Context {
     this.#selected = { kind: 'local', source: '--dir' };
   }
 
-  /** Undefined if servers or a context are selected. @throws BatonError `not-found` if there is no local cluster */
+  /**
+   * Undefined if servers or a context are selected.
+   * @throws BatonError `not-found` if there is no local cluster
+   */
   localCluster(): LocalCluster | undefined {
     if (this.#target.kind !== 'local') return undefined;
     const file = join(this.directory, CLUSTER_FILE);
@@ -212,7 +218,10 @@ export class Context {
     return 'servers' in target ? target.servers : (target as ContextTarget).saved.servers;
   }
 
-  /** For a command that chooses the serving code. Its first request to the cluster then asks for its place in the order of commands. */
+  /**
+   * For a command that chooses the serving code. Its first request to the cluster then asks for its place in
+   * the order of commands.
+   */
   takeOrder({ isDeployment }: { readonly isDeployment: boolean }): void {
     this.#order = { isDeployment };
   }
@@ -222,7 +231,10 @@ export class Context {
     return this.#begunAt;
   }
 
-  /** Opens a client, runs `work` with it and closes it. @param replica call this replica; for a local cluster only */
+  /**
+   * Opens a client, runs `work` with it and closes it.
+   * @param replica call this replica; for a local cluster only
+   */
   async withClient<T>(work: (client: ApiClient) => Promise<T>, replica?: string): Promise<T> {
     const target = this.#target;
     const shared = this.#shared;
@@ -243,7 +255,9 @@ export class Context {
     }
   }
 
-  /** During `work`, {@link withClient} keeps its client, with its connections and the reads that it shares. */
+  /**
+   * During `work`, {@link withClient} keeps its client, with its connections and the reads that it shares.
+   */
   async sharingClients<T>(work: () => Promise<T>): Promise<T> {
     if (this.#shared !== undefined) return work();
     this.#shared = new Map();
@@ -285,7 +299,10 @@ export class Context {
     return this.withClient((client) => client.call(method, request));
   }
 
-  /** One call beside the command's own, on the same connection. If it fails, or the file is read-only, the context stays as it is. */
+  /**
+   * One call beside the command's own, on the same connection. If it fails, or the file is read-only, the
+   * context stays as it is.
+   */
   async #refresh({ saved, isOfHost }: ContextTarget, client: ApiClient): Promise<void> {
     // Other certificates may verify another cluster.
     if (this.#isRefreshed || isOfHost || this.#certs !== undefined) return;
@@ -296,7 +313,10 @@ export class Context {
       .catch(() => undefined);
   }
 
-  /** Prints the line that names the cluster, once. The client calls it after a change; commands that change processes call it themselves. */
+  /**
+   * Prints the line that names the cluster, once. The client calls it after a change; commands that change
+   * processes call it themselves.
+   */
   async nameCluster(client?: ApiClient): Promise<void> {
     if (this.#isNamed) return;
     this.#isNamed = true;

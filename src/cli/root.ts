@@ -1,4 +1,6 @@
-/** The command `baton` without any subcommand. Exit codes: 0 success, 1 the operation failed, 2 wrong usage. */
+/**
+ * The command `baton` without any subcommand. Exit codes: 0 success, 1 the operation failed, 2 wrong usage.
+ */
 import { CommanderError, type Command } from 'commander';
 import { isBatonError } from '../lib/errors.ts';
 import { ExitStatus } from './terminal/exit-status.ts';
@@ -64,7 +66,9 @@ export function configured<Program extends Command>(
     .exitOverride();
 }
 
-/** Word processors and web pages turn the beginning of `--min` into a dash. It would be taken for an argument. */
+/**
+ * Word processors and web pages turn the beginning of `--min` into a dash. It would be taken for an argument.
+ */
 function refuseDashes(argv: readonly string[]): void {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   const isDashed = (word: string, i: number): boolean =>

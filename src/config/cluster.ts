@@ -1,4 +1,7 @@
-/** `cluster.json`: the settings of a local cluster, written by `baton up`. It holds secrets and is readable by its owner only. */
+/**
+ * `cluster.json`: the settings of a local cluster, written by `baton up`. It holds secrets and is readable by
+ * its owner only.
+ */
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { ClusterId, DataPlaneId, ReplicaId, WorkerId } from '../lib/ids.ts';

@@ -26,9 +26,14 @@ export interface Listen {
 
 /** How a process reaches the bus. */
 export interface NatsClient {
-  /** `nats://host:port`; the first is preferred. The client never connects to servers that a server announces. */
+  /**
+   * `nats://host:port`; the first is preferred. The client never connects to servers that a server announces.
+   */
   readonly servers: readonly string[];
-  /** By convention the role and the id: `replica-r1`, `data-plane-dp1`, `worker-w1`; the user's permissions depend on it. */
+  /**
+   * By convention the role and the id: `replica-r1`, `data-plane-dp1`, `worker-w1`; the user's permissions
+   * depend on it.
+   */
   readonly user: string;
   readonly password: string;
 }
@@ -131,7 +136,10 @@ export const natsUrlField = (keys: string): z.ZodType<string> =>
     params: { hint: `write nats://HOST:PORT; set the credentials in ${keys}` },
   });
 
-/** Sent in headers and written into the configuration of NATS: printable, no blank, no quote, and long enough to resist guessing. */
+/**
+ * Sent in headers and written into the configuration of NATS: printable, no blank, no quote, and long enough
+ * to resist guessing.
+ */
 export const secretField: z.ZodType<string> = z
   .string()
   .refine((text) => /^[A-Za-z0-9._~+/=-]{16,256}$/.test(text), {

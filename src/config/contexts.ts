@@ -1,4 +1,7 @@
-/** Files of saved contexts: the user's, and a host's own (docs/operate/users.md#log-in). They hold tokens, so only the owner may read them. */
+/**
+ * Files of saved contexts: the user's, and a host's own (docs/operate/users.md#log-in). They hold tokens, so
+ * only the owner may read them.
+ */
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
@@ -19,7 +22,9 @@ export interface SavedContext {
   readonly cluster: string;
   /** gRPC addresses, in the order to try. */
   readonly servers: readonly string[];
-  /** The address of the login, if no replica advertises it, such as a load balancer's. It stays in `servers`. */
+  /**
+   * The address of the login, if no replica advertises it, such as a load balancer's. It stays in `servers`.
+   */
   readonly address?: string | undefined;
   readonly token?: string | undefined;
   /** PEM. Without this and `certs`, the cluster has no TLS. */
@@ -72,7 +77,10 @@ export function readContexts(file: string): ContextsFile {
   return existsSync(file) ? load(schema, file) : EMPTY;
 }
 
-/** Writes the context with which root's commands reach the cluster of this host. @param directory of the host's configuration */
+/**
+ * Writes the context with which root's commands reach the cluster of this host.
+ * @param directory of the host's configuration
+ */
 export function writeHostContext(directory: string, context: SavedContext): Promise<void> {
   return replace(join(directory, HOST_FILE), () => ({ current: context.name, contexts: [context] }));
 }

@@ -1,9 +1,11 @@
 /**
- * The file of one control-plane replica (`baton control-plane --config FILE`, `baton bootstrap --config FILE`).
+ * The file of one control-plane replica (`baton control-plane --config FILE`, `baton bootstrap --config
+ * FILE`).
  *
  *   CC1  `replica` is one of `members`;
  *   CC2  ids and addresses of members are distinct, and there are at most `limits.replicas`;
- *   CC3  a listener on an address that is not loopback demands `tokens.api`, and so does `clientCertificates: optional`.
+ *   CC3  a listener on an address that is not loopback demands `tokens.api`, and so does `clientCertificates:
+ *        optional`.
  */
 import { existsSync } from 'node:fs';
 import { join, sep } from 'node:path';
@@ -54,14 +56,21 @@ export interface ControlPlaneFile {
   readonly replica: ReplicaId;
   /** Raft's log, metadata and artifacts; relative to this file. Only `baton bootstrap` initializes it. */
   readonly dataDir: string;
-  /** The keys that encrypt secrets; the same on each replica. It may be missing until the first secret is set. */
+  /**
+   * The keys that encrypt secrets; the same on each replica. It may be missing until the first secret is set.
+   */
   readonly secretsKeyFile: string;
   /** Set by `baton host`. The key encrypts the credentials in the table of hosts. */
   readonly hosts: { readonly keyFile: string } | undefined;
-  /** At bootstrap: all replicas, the same list in each file. Later the log decides who is a member, and this list only gives addresses. */
+  /**
+   * At bootstrap: all replicas, the same list in each file. Later the log decides who is a member, and this
+   * list only gives addresses.
+   */
   readonly members: readonly Member[];
   readonly nats: NatsClient & {
-    /** A user of the system account, for disconnect advisories; leave out where the deployment grants none. */
+    /**
+     * A user of the system account, for disconnect advisories; leave out where the deployment grants none.
+     */
     readonly system: { readonly user: string; readonly password: string } | undefined;
   };
   readonly queue: QueueSettings;
@@ -85,7 +94,10 @@ export interface ControlPlaneFile {
     /** Base election timeout: longer than a process may pause, and as short as possible otherwise. */
     readonly electionTimeoutMs: number;
     readonly heartbeatMs: number;
-    /** How often a follower asks NATS whether anybody subscribes to the leader's subjects (control-plane/raft/leader-detector.ts). */
+    /**
+     * How often a follower asks NATS whether anybody subscribes to the leader's subjects
+     * (control-plane/raft/leader-detector.ts).
+     */
     readonly probeMs: number;
     readonly hints: readonly LeaderHint[];
   };
@@ -120,7 +132,10 @@ function within(ms: number, least: number, most: number): number {
 
 const memberField = z.strictObject({ id: replicaField, grpc: addressField, http: addressField });
 
-/** The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated from it. */
+/**
+ * The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated
+ * from it.
+ */
 export function controlPlaneSchema(context: ParseContext): z.ZodType<ControlPlaneFile> {
   return z
     .strictObject({

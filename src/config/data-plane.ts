@@ -82,7 +82,10 @@ export interface DataPlaneFile {
   /** Their connections may begin with a PROXY header. */
   readonly proxyProtocol: boolean;
   readonly tokens: {
-    /** Shared by the data planes: authenticates requests that are forwarded to the owner of a function with a concurrency limit. */
+    /**
+     * Shared by the data planes: authenticates requests that are forwarded to the owner of a function with a
+     * concurrency limit.
+     */
     readonly dataPlane: string;
   };
   /** How long a request may wait for the leader to say whether its function exists. */
@@ -141,7 +144,10 @@ const originField: z.ZodType<string> = z
 
 const DOMAIN = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
-/** The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated from it. */
+/**
+ * The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated
+ * from it.
+ */
 export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile> {
   return z
     .strictObject({
@@ -239,7 +245,8 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
       callerIdleMs: milliseconds(30_000, 1_000, 600_000).describe(
         'Timeout for a caller that stops sending its request body, or reads almost none of the response.',
       ),
-      // Longer than balancers keep theirs (the longest 600 s), or they would send requests on connections that are being closed.
+      // Longer than balancers keep theirs (the longest 600 s), or they would send requests on connections
+      // that are being closed.
       callerKeepAliveMs: milliseconds(620_000, 1_000, 3_600_000).describe(
         'Keep-alive timeout of caller connections between requests. Keep it longer than that of any load balancer in front.',
       ),
@@ -300,7 +307,8 @@ export function dataPlaneSchema(context: ParseContext): z.ZodType<DataPlaneFile>
 }
 
 /**
- * The default of `advertiseUrl`. deploy/compose.yaml sets the variable beside the port that it publishes, and does not know the scheme.
+ * The default of `advertiseUrl`. deploy/compose.yaml sets the variable beside the port that it publishes, and
+ * does not know the scheme.
  * @throws BatonError `invalid-argument`
  */
 export function publishedUrl(scheme: string, env: NodeJS.ProcessEnv): string | undefined {

@@ -1,11 +1,17 @@
-/** Reads and writes the file with the keys that encrypt secrets: one key per line, newest first (docs/operate/backup.md#the-key-for-secrets). */
+/**
+ * Reads and writes the file with the keys that encrypt secrets: one key per line, newest first
+ * (docs/operate/backup.md#the-key-for-secrets).
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { BatonError } from '../lib/errors.ts';
 import { writeAtomically } from '../os/atomic-file.ts';
 import { readTextFile } from './text.ts';
 
-/** Relative to a replica's configuration file. It has a directory of its own, which containers mount to see a replaced file. */
+/**
+ * Relative to a replica's configuration file. It has a directory of its own, which containers mount to see a
+ * replaced file.
+ */
 export const DEFAULT_KEY_FILE = 'keys/secrets.key';
 
 const LINE = /^\s*(?:([\da-f]{64})\s*)?(?:#.*)?$/i;

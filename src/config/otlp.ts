@@ -1,6 +1,7 @@
 /**
  * Where traces or logs go, from a key and OpenTelemetry's variables
- * (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/). The SDK reads the other `OTEL_*` variables itself.
+ * (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/). The SDK reads the
+ * other `OTEL_*` variables itself.
  */
 import * as z from 'zod';
 import { orUndefined } from './common.ts';
@@ -32,7 +33,8 @@ export const otelVariable = (variables: Variables, name: string): string | undef
   variables[`OTEL_${name}`]?.trim() || undefined;
 
 /**
- * The key overrides the variables. They may be meant for other programs, so a value that baton cannot use must not stop it.
+ * The key overrides the variables. They may be meant for other programs, so a value that baton cannot use
+ * must not stop it.
  * @returns undefined: off; a text: off, for this reason
  */
 export function otlpTargetOf(

@@ -1,6 +1,6 @@
 /**
- * Configuration files, JSON or YAML, parsed once at the edge. The result is read-only and fully populated. An error names the path of the
- * key, the file and a hint, with all problems in one line.
+ * Configuration files, JSON or YAML, parsed once at the edge. The result is read-only and fully populated. An
+ * error names the path of the key, the file and a hint, with all problems in one line.
  */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -15,7 +15,10 @@ export interface ParseContext {
   readonly baseDir: string;
 }
 
-/** @throws BatonError `invalid-argument` when the file is not there, cannot be read, or is neither JSON nor YAML */
+/**
+ * @throws BatonError `invalid-argument` when the file is not there, cannot be read, or is neither JSON nor
+ *   YAML
+ */
 export function readDocument(file: string): unknown {
   const text = readTextFile(file);
   try {

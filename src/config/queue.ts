@@ -4,7 +4,10 @@ import type { TlsFiles } from '../tls/files.ts';
 import { natsShape, orUndefined, tlsFilesField, type NatsClient } from './common.ts';
 import type { ParseContext } from './parse.ts';
 
-/** How a process reaches the queue. Each key that is undefined follows from its connection to the bus: see {@link queueClient}. */
+/**
+ * How a process reaches the queue. Each key that is undefined follows from its connection to the bus: see
+ * {@link queueClient}.
+ */
 export interface QueueAccess {
   readonly servers: readonly string[] | undefined;
   readonly user: string | undefined;

@@ -55,7 +55,10 @@ export function sourcesField(context: ParseContext): z.ZodType<Sources> {
     .default({});
 }
 
-/** Parses `NAME=nats://USER:PASSWORD@HOST:PORT`, where a user without a password is a token. Undefined: it is not of that form. */
+/**
+ * Parses `NAME=nats://USER:PASSWORD@HOST:PORT`, where a user without a password is a token. Undefined: it is
+ * not of that form.
+ */
 export function parseSourceFlag(text: string): Sources | undefined {
   const [name = '', given = ''] = text.split(/=(.*)/s);
   try {

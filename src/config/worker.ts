@@ -1,8 +1,8 @@
 /**
  * The file of one worker process (`baton worker --config FILE`).
  *
- *   CW1  more than one worker in a process (a fleet) is for the simulated driver only: real sandboxes die with their worker,
- *        so each worker has a process of its own.
+ *   CW1  more than one worker in a process (a fleet) is for the simulated driver only: real sandboxes die
+ *        with their worker, so each worker has a process of its own.
  */
 import { availableParallelism } from 'node:os';
 import * as z from 'zod';
@@ -55,7 +55,10 @@ export interface WorkerFile {
   readonly ociRuntime: string;
   /** Jails: the ports of this host that they may reach as localhost:PORT. */
   readonly hostPorts: HostPorts;
-  /** Jails with egress: the ports of this host that serve the public, which they reach at the host's own addresses. */
+  /**
+   * Jails with egress: the ports of this host that serve the public, which they reach at the host's own
+   * addresses.
+   */
   readonly publicPorts: readonly PublicPort[];
   /** Jails: the ranges of this host's containers and virtual machines that they may reach. */
   readonly hostNetworks: readonly string[] | undefined;
@@ -63,7 +66,10 @@ export interface WorkerFile {
   readonly sandboxNetwork: string | undefined;
   /** `simulated`: mean start latency. */
   readonly startMs: number;
-  /** `simulated`: how many workers run in this process, over one connection, named `<worker>-1` and so on; left out: one worker, named `<worker>`. */
+  /**
+   * `simulated`: how many workers run in this process, over one connection, named `<worker>-1` and so on;
+   * left out: one worker, named `<worker>`.
+   */
   readonly fleet: number | undefined;
   /** Capacity for sandboxes. Each key has a default. */
   readonly capacity: {
@@ -75,19 +81,28 @@ export interface WorkerFile {
   /** `process`: generic Node processes kept booted for the next cold starts. */
   readonly stemCells: number;
   /**
-   * `process`: how long a sandbox may take until it listens; the trial start of a new version is also bounded by the leader's
-   * `leader.trialTimeoutMs`.
+   * `process`: how long a sandbox may take until it listens; the trial start of a new version is also bounded
+   * by the leader's `leader.trialTimeoutMs`.
    */
   readonly startTimeoutMs: number;
   /** `process`: programs listen on these; see sandbox/process/ports.ts for their reuse. */
   readonly ports: { readonly from: number; readonly to: number };
-  /** `process`: the address under which data planes on other hosts reach this host; left out: unix sockets and loopback. */
+  /**
+   * `process`: the address under which data planes on other hosts reach this host; left out: unix sockets and
+   * loopback.
+   */
   readonly host: string | undefined;
-  /** `process`: the one address on which sandboxes listen where `host` is given; left out: all of this machine's. */
+  /**
+   * `process`: the one address on which sandboxes listen where `host` is given; left out: all of this
+   * machine's.
+   */
   readonly listenHost: string | undefined;
   /** `process`: with `tls` and `host`, the one port at which data planes reach all sandboxes. */
   readonly entryPort: number;
-  /** `process`: where functions call each other, which a data plane answers, or a balancer in front of several. The worker relays their calls to it. */
+  /**
+   * `process`: where functions call each other, which a data plane answers, or a balancer in front of
+   * several. The worker relays their calls to it.
+   */
   readonly callerUrl: string | undefined;
   /** For `/metrics` and the health checks; left out: the worker serves neither. */
   readonly admin: Listen | undefined;
@@ -118,7 +133,10 @@ const ociRuntimeField = z.string().refine((text) => /^(?:[\w.-]{1,64}|\/.{1,4095
 /** How many workers one process may run. */
 export const fleetField: z.ZodType<number> = z.int().min(1).max(limits.fleet);
 
-/** The workers of a fleet: each an id of its own. @throws BatonError `invalid-argument` when they get too long */
+/**
+ * The workers of a fleet: each an id of its own.
+ * @throws BatonError `invalid-argument` when they get too long
+ */
 export function fleetIds(worker: string, fleet: number): WorkerId[] {
   return Array.from({ length: fleet }, (_, i) => workerId(`${worker}-${i + 1}`));
 }
@@ -126,7 +144,10 @@ export function fleetIds(worker: string, fleet: number): WorkerId[] {
 /** Sandboxes are mostly idle, so the default capacity is this multiple of the machine's processors. */
 const CPU_OVERCOMMIT = 4;
 
-/** The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated from it. */
+/**
+ * The keys of the file, each with its text (lib/key-text.ts). docs/reference/configuration.md is generated
+ * from it.
+ */
 export function workerSchema(context: ParseContext): z.ZodType<WorkerFile> {
   return z
     .strictObject({

@@ -1,20 +1,23 @@
 /**
- * All work that only the leader does. Each term gets new services: they start and see commands in this order, and stop in reverse.
+ * All work that only the leader does. Each term gets new services: they start and see commands in this order,
+ * and stop in reverse.
  *
  * To add a service (access/events.ts is a short example, and hosts/driver.ts one with a timer):
  *
- * 1. Write a class that takes the term's `Leadership`, and implements the hooks of `LeaderService` that it needs (leader/service.ts).
- *    Anything that must outlive a failover belongs in a replicated table.
+ * 1. Write a class that takes the term's `Leadership`, and implements the hooks of `LeaderService` that it
+ *    needs (leader/service.ts). Anything that must outlive a failover belongs in a replicated table.
  * 2. Add it to the list here.
- * 3. Pass over a table that can be large with `term.forEach(rows, visit, then)`, as functions/previews.ts does. It shares one budget of
- *    time with all other work of a turn, so the table may change between two rows. A plain loop does not end the term, but it delays cold
- *    starts and API calls (ADR 52). Load a large library before the term.
- * 4. Cancel its timers in `stop`. After an `await`, check `term.isOver`, or call `term.demandLeading()` where a caller waits for the
- *    result.
+ * 3. Pass over a table that can be large with `term.forEach(rows, visit, then)`, as functions/previews.ts
+ *    does. It shares one budget of time with all other work of a turn, so the table may change between two
+ *    rows. A plain loop does not end the term, but it delays cold starts and API calls (ADR 52). Load a large
+ *    library before the term.
+ * 4. Cancel its timers in `stop`. After an `await`, check `term.isOver`, or call `term.demandLeading()` where
+ *    a caller waits for the result.
  * 5. Reach it from an API call with `replica.leading().service(TheClass)`.
  *
- * test/unit/control-plane/leader-services.test.ts fails if a timer of a listed service outlives its term. turn-budget.test.ts beside it
- * fails if a service reads too many functions or results in one turn. Add a new large table there.
+ * test/unit/control-plane/leader-services.test.ts fails if a timer of a listed service outlives its term.
+ * turn-budget.test.ts beside it fails if a service reads too many functions or results in one turn. Add a new
+ * large table there.
  */
 import { AccessEvents } from './access/events.ts';
 import type { Artifacts } from './artifacts/artifacts.ts';

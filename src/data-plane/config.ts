@@ -74,7 +74,9 @@ export interface DataPlaneConfig {
   readonly leaderTimeoutMs: number;
   readonly demandFirstResendMs: number;
   readonly demandMaxResendMs: number;
-  /** How long after a change the tables are written to the file, so that several changes are written together. */
+  /**
+   * How long after a change the tables are written to the file, so that several changes are written together.
+   */
   readonly saveDelayMs: number;
   readonly drainGraceMs: number;
   /** How long a stop first waits for running asynchronous calls. */

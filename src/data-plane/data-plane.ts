@@ -40,7 +40,10 @@ export class DataPlane {
     return this.#parts.figures();
   }
 
-  /** Resolves once requests are served, at first from the table file if there is one. @throws BatonError `io` */
+  /**
+   * Resolves once requests are served, at first from the table file if there is one.
+   * @throws BatonError `io`
+   */
   async start(): Promise<void> {
     const { peerFront } = this.#ports;
     const { tables, access, publicListeners, listeners } = this.#parts;

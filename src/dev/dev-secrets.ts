@@ -18,8 +18,8 @@ export interface DevFunction extends Described {
 }
 
 /**
- * Moves the listed secrets out of the variables. A function that lists its secrets gets none that only others list, unless it has such a
- * variable of its own.
+ * Moves the listed secrets out of the variables. A function that lists its secrets gets none that only others
+ * list, unless it has such a variable of its own.
  * @param written the function as its project file and the flags describe it
  * @param document with the variables of `.env` files
  * @param all the secrets that any function of the project lists

@@ -1,4 +1,7 @@
-/** `baton dev` runs control plane, data plane and worker in one process with an in-memory bus, and deploys the function after each change. */
+/**
+ * `baton dev` runs control plane, data plane and worker in one process with an in-memory bus, and deploys the
+ * function after each change.
+ */
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';

@@ -1,4 +1,6 @@
-/** Runs programs in their own directories. The artifact of such a revision is only a note with the directory. */
+/**
+ * Runs programs in their own directories. The artifact of such a revision is only a note with the directory.
+ */
 import { rmSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

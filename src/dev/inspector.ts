@@ -1,4 +1,7 @@
-/** `--inspect`: each Node function has a port for its debugger, which passes from one version to the next (ADR 103). */
+/**
+ * `--inspect`: each Node function has a port for its debugger, which passes from one version to the next (ADR
+ * 103).
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -21,9 +24,9 @@ const MAX_KEPT = 32;
 const RUNS_NODE = /\b(?:node|nodemon|npm|npx|pnpm|yarn|tsx|ts-node)\b|\.[cm]?[jt]s\b/;
 
 /**
- * Every Node process of a sandbox loads this. Only the one that listens for the function claims the port, so npm
- * and other launchers do not take it. The latest living claim gets the port, once its holder has closed it. A
- * paused holder runs no timers, so it keeps its debugger until it continues.
+ * Every Node process of a sandbox loads this. Only the one that listens for the function claims the port, so
+ * npm and other launchers do not take it. The latest living claim gets the port, once its holder has closed
+ * it. A paused holder runs no timers, so it keeps its debugger until it continues.
  */
 const PRELOAD = `
 const fs = require('node:fs');

@@ -1,4 +1,7 @@
-/** One function of `baton dev`: it collects the changes that concern it, and then packages and deploys it again. */
+/**
+ * One function of `baton dev`: it collects the changes that concern it, and then packages and deploys it
+ * again.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -24,7 +27,10 @@ import { isCode } from './watched-files.ts';
 type Document = Prepared['document'];
 
 const MAX_NAMES = 3;
-/** A broken function is packaged again after this time, because its repair may be in a folder that is not watched. */
+/**
+ * A broken function is packaged again after this time, because its repair may be in a folder that is not
+ * watched.
+ */
 const RETRY_MS = 2_000;
 /** Such attempts take at most this share of the time. */
 const RETRY_SHARE = 1 / 20;

@@ -1,6 +1,7 @@
 /**
- * A development server closes its port whenever it restarts itself, and a data plane would have such a sandbox
- * replaced. So it gets an address that always accepts, and holds a connection until the server is back.
+ * A development server closes its port whenever it restarts itself, and a data plane would have such a
+ * sandbox replaced. So it gets an address that always accepts, and holds a connection until the server is
+ * back.
  */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

@@ -22,7 +22,10 @@ export function portRange(): { readonly from: number; readonly to: number } {
   );
 }
 
-/** Not if `BATON_PORT_RANGE` confines the cluster, nor if another program would get the requests for localhost:8080. */
+/**
+ * Not if `BATON_PORT_RANGE` confines the cluster, nor if another program would get the requests for
+ * localhost:8080.
+ */
 export async function canTakeUsualPort(host: string): Promise<boolean> {
   if (process.env['BATON_PORT_RANGE'] || !(await isPortFree(host, USUAL_PORT))) return false;
   return isPortFree('0.0.0.0', USUAL_PORT);

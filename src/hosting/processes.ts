@@ -1,6 +1,6 @@
 /**
- * Processes that outlive the command that started them. They are identified by pid *and* start time, so that another process with a reused
- * pid is never signalled.
+ * Processes that outlive the command that started them. They are identified by pid *and* start time, so that
+ * another process with a reused pid is never signalled.
  */
 import { spawn } from 'node:child_process';
 import {
@@ -50,7 +50,8 @@ export function extraAuthorities(): Record<string, string> {
 export function processOf(directory: string): StartedProcess | undefined {
   const file = join(directory, PROCESS_FILE);
   const text = readPidFile(file);
-  // The file is empty just before it is written, and a power failure may leave it empty or filled with zero bytes.
+  // The file is empty just before it is written, and a power failure may leave it empty or filled with zero
+  // bytes.
   if (text.replaceAll('\0', '') === '') return undefined;
   const started = parsePidFile(text);
   if (started === undefined)
@@ -61,7 +62,9 @@ export function processOf(directory: string): StartedProcess | undefined {
   return isAlive(started) ? started : undefined;
 }
 
-/** For a supervisor, which must neither exit nor start a second process because of one unreadable pid file. */
+/**
+ * For a supervisor, which must neither exit nor start a second process because of one unreadable pid file.
+ */
 export function mayRun(directory: string): boolean {
   try {
     return processOf(directory) !== undefined;
@@ -101,7 +104,8 @@ export function wasStarted(directory: string): boolean {
 
 /**
  * Starts it in a session of its own, with its output in the directory's log.
- * @param register if given, the command runs only after this has returned, and never if the caller is killed before
+ * @param register if given, the command runs only after this has returned, and never if the caller is killed
+ *   before
  * @param onExit gets the cause, such as `SIGSEGV` or `code 1`, if this process still runs by then
  */
 export function startDetached(
@@ -146,7 +150,8 @@ export function startDetached(
 }
 
 /**
- * Sends SIGTERM, and SIGKILL after the grace, which begins again whenever the process asks for time. A process that had ended by itself is not restarted either.
+ * Sends SIGTERM, and SIGKILL after the grace, which begins again whenever the process asks for time. A
+ * process that had ended by itself is not restarted either.
  * @param onWait gets each new reason of the process
  * @returns false when it did not run
  * @throws BatonError if it may still run; its pid file is then kept

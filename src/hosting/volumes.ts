@@ -81,8 +81,9 @@ export function ownVolumes(directory: string): string[] {
 }
 
 /**
- * After a local cluster's directory was copied or moved, points its own volumes to the new place. The file `volumes.home` records the
- * old one. A cluster of release 0.8 has none, so there the old place must be another cluster, or be gone.
+ * After a local cluster's directory was copied or moved, points its own volumes to the new place. The file
+ * `volumes.home` records the old one. A cluster of release 0.8 has none, so there the old place must be
+ * another cluster, or be gone.
  */
 export function relocateVolumes(directory: string): void {
   const site = localSite(directory, []);
@@ -169,7 +170,10 @@ export interface AddedVolume extends VolumeSetting {
   readonly hasFiles: boolean;
 }
 
-/** For a volume that is offered already, it allows further functions, or names the directory to which its data has moved. */
+/**
+ * For a volume that is offered already, it allows further functions, or names the directory to which its data
+ * has moved.
+ */
 export function addVolume(
   site: VolumeSite,
   name: string,

@@ -1,6 +1,7 @@
 /**
  * Names of container images, NAME[:TAG][@DIGEST], in the grammar of registries
- * (https://github.com/distribution/reference/blob/main/reference.go) and with Docker's short forms: `nginx` is `docker.io/library/nginx`.
+ * (https://github.com/distribution/reference/blob/main/reference.go) and with Docker's short forms: `nginx`
+ * is `docker.io/library/nginx`.
  */
 import { digest, type Digest } from '../lib/ids.ts';
 import { limits } from '../lib/limits.ts';
@@ -44,7 +45,10 @@ export function isLoopbackRegistry(registry: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|\[::1\])(:\d+)?$/.test(registry);
 }
 
-/** Processors by their names in images, which are Go's, where those differ from Node's (https://go.dev/doc/install/source#environment). */
+/**
+ * Processors by their names in images, which are Go's, where those differ from Node's
+ * (https://go.dev/doc/install/source#environment).
+ */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', ppc64: 'ppc64le' };
 
 export const imageArchitecture = (arch: string): string => ARCHITECTURES[arch] ?? arch;

@@ -51,8 +51,8 @@ export function portWarning(
 }
 
 /**
- * The only port that a late program has opened, from the worker's reason (start-timeout.ts). A port on loopback
- * does not count, since it may be a debugger's.
+ * The only port that a late program has opened, from the worker's reason (start-timeout.ts). A port on
+ * loopback does not count, since it may be a debugger's.
  */
 export function observedPort(reason: string): number | undefined {
   const [, places = ''] = /listens on (.+?), but did not listen on \$PORT /.exec(reason) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Repeats a run of skopeo after a passing fault of the registry. skopeo's own `--retry-times` does not repeat a
- * layer that got a 502, at least in version 1.9.
+ * Repeats a run of skopeo after a passing fault of the registry. skopeo's own `--retry-times` does not repeat
+ * a layer that got a 502, at least in version 1.9.
  */
 import { systemClock } from '../os/clock.ts';
 import { limits } from '../lib/limits.ts';

@@ -1,4 +1,6 @@
-/** What skopeo says when it cannot get an image, as errors with a hint (https://github.com/containers/skopeo). */
+/**
+ * What skopeo says when it cannot get an image, as errors with a hint (https://github.com/containers/skopeo).
+ */
 import { BatonError, type ErrorCode } from '../lib/errors.ts';
 import { isLoopbackRegistry } from './image-name.ts';
 
@@ -106,7 +108,10 @@ const saidIn = (output: string): string =>
 const firstCauseIn = (said: string): Omit<Cause, 'says'> =>
   CAUSES.find(({ says }) => says.test(withoutNames(said))) ?? UNKNOWN;
 
-/** The failures of mirrors are in the same line. They hide neither the registry's refusal, nor its passing fault. */
+/**
+ * The failures of mirrors are in the same line. They hide neither the registry's refusal, nor its passing
+ * fault.
+ */
 function causeOf(said: string): Omit<Cause, 'says'> {
   const own = firstCauseIn(said.replace(/\(Mirrors also failed: .*\]\)/, ''));
   if (EXPLAINED.has(own.code)) return own;
@@ -157,7 +162,10 @@ export function skopeoError(
   });
 }
 
-/** skopeo repeats names, tags, hosts and paths, and an image may be called `certificate-api` or `access-denied`. */
+/**
+ * skopeo repeats names, tags, hosts and paths, and an image may be called `certificate-api` or
+ * `access-denied`.
+ */
 function withoutNames(said: string): string {
   return said.replaceAll(/\bmanifest \S+ in |\blookup \S+|\\"[^\s"]+"|\S+[/.:@]\S+/g, ' ');
 }
@@ -170,8 +178,8 @@ export function toolMissing(program: string, system: string = process.platform):
 }
 
 /**
- * Begins a copy for umoci, whose older versions unpack no layers of zstd. An OCI layout cannot hold signatures; skopeo still checks them as
- * policy.json demands.
+ * Begins a copy for umoci, whose older versions unpack no layers of zstd. An OCI layout cannot hold
+ * signatures; skopeo still checks them as policy.json demands.
  */
 export const COPY_AS_GZIP: readonly string[] = [
   'copy',

@@ -1,6 +1,6 @@
 /**
- * Assertions are for programmer errors and stay on in production (TigerStyle). An operating error (a full disk, a
- * malformed message, a lost peer) is never an assertion: it is a {@link BatonError}.
+ * Assertions are for programmer errors and stay on in production (TigerStyle). An operating error (a full
+ * disk, a malformed message, a lost peer) is never an assertion: it is a {@link BatonError}.
  */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';

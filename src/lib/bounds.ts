@@ -1,4 +1,7 @@
-/** Words a value outside its bounds, in the unit of its key. Schemas take it as zod's error map; a schema's own message comes first. */
+/**
+ * Words a value outside its bounds, in the unit of its key. Schemas take it as zod's error map; a schema's
+ * own message comes first.
+ */
 import { durationText, sizeText } from './quantities.ts';
 
 const BYTES_PER_MIB = 1_048_576;

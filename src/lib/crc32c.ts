@@ -1,6 +1,12 @@
-/** CRC-32C (Castagnoli), as in RFC 3720 appendix B.4: check value of "123456789" is 0xe3069283. Eight bytes at a time. */
+/**
+ * CRC-32C (Castagnoli), as in RFC 3720 appendix B.4: check value of "123456789" is 0xe3069283. Eight bytes at
+ * a time.
+ */
 const POLYNOMIAL = 0x82f63b78;
-/** TABLES[256 * k + b]: what byte b does to a checksum when k bytes follow it in the block (Kounavis and Berry, "slicing-by-8"). */
+/**
+ * TABLES[256 * k + b]: what byte b does to a checksum when k bytes follow it in the block (Kounavis and
+ * Berry, "slicing-by-8").
+ */
 const TABLES: Int32Array = new Int32Array(256 * 8);
 for (let n = 0; n < 256; n++) {
   let c = n;

@@ -1,11 +1,12 @@
 /**
- * Operating errors: typed, with a stable code that callers may branch on, the fields that name what is wrong, and a
- * hint that says what to do. A message never repeats its cause; whoever prints walks the chain.
+ * Operating errors: typed, with a stable code that callers may branch on, the fields that name what is wrong,
+ * and a hint that says what to do. A message never repeats its cause; whoever prints walks the chain.
  */
 
 /**
- * The codes of the API and the CLI. `npm run docs` generates docs/reference/errors.md from their comments, which are Markdown, and a test
- * fails for a code without its meaning, `@retry` and `@remedy`. api/errors.ts gives each code its statuses.
+ * The codes of the API and the CLI. `npm run docs` generates docs/reference/errors.md from their comments,
+ * which are Markdown, and a test fails for a code without its meaning, `@retry` and `@remedy`. api/errors.ts
+ * gives each code its statuses.
  */
 export type ErrorCode =
   /**
@@ -17,25 +18,27 @@ export type ErrorCode =
   /**
    * The function, revision, worker, token, artifact or file does not exist.
    * @retry No.
-   * @remedy Check the name with `baton get functions`, `baton revisions NAME`, `baton get workers` or `baton token list`. Upload a missing
-   * artifact again.
+   * @remedy Check the name with `baton get functions`, `baton revisions NAME`, `baton get workers` or `baton
+   * token list`. Upload a missing artifact again.
    */
   | 'not-found'
   /**
-   * A token name, data directory or local cluster is already in use, or a restore found functions that are not in the backup.
+   * A token name, data directory or local cluster is already in use, or a restore found functions that are
+   * not in the backup.
    * @retry No.
    * @remedy Choose another name or directory, or remove the existing object. Restore into a new cluster.
    */
   | 'already-exists'
   /**
-   * The request conflicts with the current state. Usually a later command has overtaken it (the field `overtakenBy`), `ifGeneration` does
-   * not match, or the request id was already used for another request.
+   * The request conflicts with the current state. Usually a later command has overtaken it (the field
+   * `overtakenBy`), `ifGeneration` does not match, or the request id was already used for another request.
    * @retry No.
    * @remedy Read the function again, then send the change with its current generation and a new request id.
    */
   | 'conflict'
   /**
-   * The request id is older than any that the cluster remembers, so the outcome of an earlier attempt is unknown.
+   * The request id is older than any that the cluster remembers, so the outcome of an earlier attempt is
+   * unknown.
    * @retry Not with this request id. With a new one, the change may be applied twice.
    * @remedy Check whether the change took effect. If it did not, send it with a new request id.
    */
@@ -43,7 +46,8 @@ export type ErrorCode =
   /**
    * An artifact, image or request body exceeds its [limit](limits.md).
    * @retry No.
-   * @remedy Exclude files that the function does not need at run time, or deploy it as an image from a registry.
+   * @remedy Exclude files that the function does not need at run time, or deploy it as an image from a
+   *   registry.
    */
   | 'too-large'
   /**
@@ -53,13 +57,15 @@ export type ErrorCode =
    */
   | 'no-leader'
   /**
-   * The replica is not the leader, or lost leadership while it handled the request. `fields.leader` may name the leader.
+   * The replica is not the leader, or lost leadership while it handled the request. `fields.leader` may name
+   * the leader.
    * @retry Safe.
    * @remedy Retry on any replica. The CLI does this automatically.
    */
   | 'not-leader'
   /**
-   * A majority of the replicas did not store the change or artifact in time. `fields.missing` names those that did not respond.
+   * A majority of the replicas did not store the change or artifact in time. `fields.missing` names those
+   * that did not respond.
    * @retry Safe with the same request id.
    * @remedy Start the missing replicas, or fix the errors in their logs, such as a full disk.
    */
@@ -67,18 +73,21 @@ export type ErrorCode =
   /**
    * Leadership changed before the change was acknowledged. It may or may not take effect.
    * @retry Safe with the same request id.
-   * @remedy Retry with the same request id; the CLI does so until its timeout. Otherwise, check the result once the cluster has a leader.
+   * @remedy Retry with the same request id; the CLI does so until its timeout. Otherwise, check the result
+   *   once the cluster has a leader.
    */
   | 'outcome-unknown'
   /**
-   * The new revision failed its trial start, so nothing was changed. `fields.log` has the function's own error and stack trace.
+   * The new revision failed its trial start, so nothing was changed. `fields.log` has the function's own
+   * error and stack trace.
    * @retry Safe.
-   * @remedy Fix the error in the log; `baton dev` runs the function locally. For a slow start, raise the function’s `startTimeoutMs`.
+   * @remedy Fix the error in the log; `baton dev` runs the function locally. For a slow start, raise the
+   *   function’s `startTimeoutMs`.
    */
   | 'trial-failed'
   /**
-   * The [limit](limits.md) on functions, tags or tokens is reached, a deployment exceeds a [quota](../operate/users.md#quotas), or a host is out
-   * of disk space or ports.
+   * The [limit](limits.md) on functions, tags or tokens is reached, a deployment exceeds a
+   * [quota](../operate/users.md#quotas), or a host is out of disk space or ports.
    * @retry Only after the cause is fixed.
    * @remedy Delete unused functions, tags or tokens, or free the resource that the message names.
    */
@@ -92,13 +101,15 @@ export type ErrorCode =
   /**
    * This version or host does not support the feature, or the image is for another platform.
    * @retry No.
-   * @remedy Remove the key or flag, upgrade the cluster, or build the image for the workers. `baton doctor` checks a host.
+   * @remedy Remove the key or flag, upgrade the cluster, or build the image for the workers. `baton doctor`
+   *   checks a host.
    */
   | 'unsupported'
   /**
    * The API token is missing, wrong or revoked, or a TLS certificate was rejected.
    * @retry No.
-   * @remedy Pass `--token`, set `BATON_TOKEN`, or send `Authorization: Bearer TOKEN`. For certificates, see [TLS](../operate/security.md#tls).
+   * @remedy Pass `--token`, set `BATON_TOKEN`, or send `Authorization: Bearer TOKEN`. For certificates, see
+   *   [TLS](../operate/security.md#tls).
    */
   | 'unauthorized'
   /**
@@ -108,16 +119,18 @@ export type ErrorCode =
    */
   | 'forbidden'
   /**
-   * A command came from a leader that has been replaced. Workers count and log these; no API call currently returns this code.
+   * A command came from a leader that has been replaced. Workers count and log these; no API call currently
+   * returns this code.
    * @retry Safe.
-   * @remedy None is needed after a failover. If it persists after a disaster recovery, stop the replicas of the old cluster.
+   * @remedy None is needed after a failover. If it persists after a disaster recovery, stop the replicas of
+   *   the old cluster.
    */
   | 'fenced'
   /**
    * A backup, artifact, image or state file fails its checksum or cannot be read by this version.
    * @retry Only after the cause is fixed.
-   * @remedy Follow the hint: deploy the artifact again, use another backup, or upgrade the replica. See [backup and
-   * recovery](../operate/backup.md).
+   * @remedy Follow the hint: deploy the artifact again, use another backup, or upgrade the replica. See
+   * [backup and recovery](../operate/backup.md).
    */
   | 'damaged'
   /**
@@ -129,7 +142,8 @@ export type ErrorCode =
   /**
    * `baton recover` found no usable state in the data directory.
    * @retry Only after the cause is fixed.
-   * @remedy Move it away, and put a copy of the best survivor’s directory in its place. See [backup and recovery](../operate/backup.md#disaster-recovery).
+   * @remedy Move it away, and put a copy of the best survivor’s directory in its place. See [backup and
+   *   recovery](../operate/backup.md#disaster-recovery).
    */
   | 'not-bootstrapped'
   /**
@@ -141,7 +155,8 @@ export type ErrorCode =
   /**
    * No response arrived before the deadline. The operation may still complete.
    * @retry Safe with the same request id.
-   * @remedy Run `baton status` to find processes that are down, and check the result before you start a new request.
+   * @remedy Run `baton status` to find processes that are down, and check the result before you start a new
+   *   request.
    */
   | 'timeout'
   /**
@@ -153,14 +168,17 @@ export type ErrorCode =
   /**
    * The connection to a replica or to NATS failed or was lost.
    * @retry Safe with the same request id.
-   * @remedy Retry on another replica; the CLI does this automatically. If the error persists, check the network and NATS.
+   * @remedy Retry on another replica; the CLI does this automatically. If the error persists, check the
+   *   network and NATS.
    */
   | 'disconnected'
   /**
-   * A required process or tool is not available, or the replicas do not all support the request yet. `baton invoke` also reports a failed
-   * call with this code.
-   * @retry Safe with the same request id. For `baton invoke`, see the [invocation error](#invocation-errors) in the message.
-   * @remedy Check the server address, start the cluster, install the tool that the message names, or finish the upgrade.
+   * A required process or tool is not available, or the replicas do not all support the request yet. `baton
+   * invoke` also reports a failed call with this code.
+   * @retry Safe with the same request id. For `baton invoke`, see the [invocation error](#invocation-errors)
+   *   in the message.
+   * @remedy Check the server address, start the cluster, install the tool that the message names, or finish
+   *   the upgrade.
    */
   | 'unavailable'
   /**
@@ -217,7 +235,10 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'canceled', // sent by a replica that is stopping
 ]);
 
-/** Whether a call to the cluster may succeed if it is repeated, later or at another replica. The failed call may have taken effect. */
+/**
+ * Whether a call to the cluster may succeed if it is repeated, later or at another replica. The failed call
+ * may have taken effect.
+ */
 export function isTransient(error: unknown): error is BatonError {
   return isBatonError(error) && TRANSIENT.has(error.code);
 }

@@ -1,14 +1,19 @@
 /**
- * Renders all metrics, in Prometheus' text format (https://prometheus.io/docs/instrumenting/exposition_formats/).
+ * Renders all metrics, in Prometheus' text format
+ * (https://prometheus.io/docs/instrumenting/exposition_formats/).
  *
- * `npm run docs` generates docs/reference/metrics.md from the names, types, labels and help texts that the processes export. A doc comment
- * above the line with a metric's name replaces its help text on that page, and its tag `@alert` gives a condition to alert on. A new file
- * with metrics must be listed in test/unit/docs/exported-metrics.ts.
+ * `npm run docs` generates docs/reference/metrics.md from the names, types, labels and help texts that the
+ * processes export. A doc comment above the line with a metric's name replaces its help text on that page,
+ * and its tag `@alert` gives a condition to alert on. A new file with metrics must be listed in
+ * test/unit/docs/exported-metrics.ts.
  */
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** The `function` label of the series that sums up the revisions beyond `limits.revisionSeries`. No function can have this name. */
+/**
+ * The `function` label of the series that sums up the revisions beyond `limits.revisionSeries`. No function
+ * can have this name.
+ */
 export const OTHER_FUNCTIONS = '(other)';
 
 export type Labels = Readonly<Record<string, string | number>>;
@@ -53,7 +58,10 @@ export function histogramSamples(
   return [...buckets, [labels, sum, '_sum'], [labels, count, '_count']];
 }
 
-/** Joins the texts of several processes, and adds a label that tells them apart. The format wants each family once, with all its samples. */
+/**
+ * Joins the texts of several processes, and adds a label that tells them apart. The format wants each family
+ * once, with all its samples.
+ */
 export function mergedExposition(
   label: string,
   texts: Iterable<readonly [value: string, text: string]>,

@@ -1,20 +1,31 @@
-/** The configuration of the adapter that packaging adds to an artifact. Both sides come from one build, so it has no version. */
+/**
+ * The configuration of the adapter that packaging adds to an artifact. Both sides come from one build, so it
+ * has no version.
+ */
 import { isMap } from './objects.ts';
 
 /** The adapter's directory in an artifact. */
 export const ADAPTER_DIRECTORY = '.baton-adapter';
 /** The directory of a downloaded Node or Python in an artifact. */
 export const INTERPRETER_DIRECTORY = '.baton-interpreter';
-/** The project's directory in an artifact that would otherwise be only a bundle, a site or the output of a build. */
+/**
+ * The project's directory in an artifact that would otherwise be only a bundle, a site or the output of a
+ * build.
+ */
 export const TASK_DIRECTORY = '.baton-project';
-/** Shell commands in an artifact, which prepare the directory and the variables of a run, a release command or a process. */
+/**
+ * Shell commands in an artifact, which prepare the directory and the variables of a run, a release command or
+ * a process.
+ */
 export const TASK_SETUP_FILE = '.baton-setup.sh';
 /** The directory of a site's files, inside the adapter's. */
 export const SITE_DIRECTORY = 'site';
 /** The path of the schedules that come from wrangler's file. */
 export const SCHEDULED_PATH = '/__scheduled';
 
-/** The adapter must not import the table of limits: a new limit would change the artifacts that contain it. */
+/**
+ * The adapter must not import the table of limits: a new limit would change the artifacts that contain it.
+ */
 export const LAMBDA_BODY_BYTES = 10_485_760;
 
 export interface SiteFile {
@@ -63,7 +74,10 @@ export interface SiteConfig {
   readonly fallback: string | undefined;
   /** The path under which its pages expect the site, such as `/shop`. The files are served there too. */
   readonly base?: string | undefined;
-  /** Paths that go to the handler although they match a file: `*` is any text, and a leading `!` makes an exception. */
+  /**
+   * Paths that go to the handler although they match a file: `*` is any text, and a leading `!` makes an
+   * exception.
+   */
   readonly handlerFirst: readonly string[];
   readonly rules?: SiteRules | undefined;
 }
@@ -93,13 +107,18 @@ export interface LambdaRoute {
   readonly target?: string | undefined;
 }
 
-/** Each function from the file of a Lambda project has this variable. Its value is {@link ProjectFacts}, as JSON. */
+/**
+ * Each function from the file of a Lambda project has this variable. Its value is {@link ProjectFacts}, as
+ * JSON.
+ */
 export const PROJECT_VARIABLE = 'BATON_LAMBDA_PROJECT';
 /** After a project's name, it names the gateway for callers of protected routes. */
 export const PRIVATE_SUFFIX = '-private';
 /** A gateway passes the route and the caller's headers in it, because the data plane replaces those. */
 export const GATEWAY_HEADER = 'x-lambda-gateway';
-/** Data planes set it to `internal` while the function is. Other functions may then call its protected routes. */
+/**
+ * Data planes set it to `internal` while the function is. Other functions may then call its protected routes.
+ */
 export const ACCESS_HEADER = 'x-baton-access';
 
 /** The items of a list that a file declares, but whose values baton could not determine. */
@@ -116,7 +135,10 @@ export interface ProjectFacts {
   readonly routes: readonly LambdaRoute[];
   /** The keys that came from the file, such as `env.TABLE`. They are removed when they leave it. */
   readonly declared: readonly string[];
-  /** Each is present if its list has both known and unknown items. The next deployment then knows which is which. */
+  /**
+   * Each is present if its list has both known and unknown items. The next deployment then knows which is
+   * which.
+   */
   readonly unknownTriggers?: UnknownItems | undefined;
   readonly unknownRoutes?: UnknownItems | undefined;
   readonly isGateway?: boolean | undefined;
@@ -147,7 +169,10 @@ export interface AdapterConfig {
   readonly isGateway?: boolean;
 }
 
-/** The exit status of a sandbox that ends a call at its timeout, as that of timeout(1). The leader reads it, and `lambda.py` has a copy. */
+/**
+ * The exit status of a sandbox that ends a call at its timeout, as that of timeout(1). The leader reads it,
+ * and `lambda.py` has a copy.
+ */
 export const TIMEOUT_STATUS = 124;
 
 /** The part of the revision key `packaging` that the leader reads. */

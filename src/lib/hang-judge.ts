@@ -1,9 +1,11 @@
 /**
- * Decides whether a process hangs, from one observation a second (docs/internals/adr/0068-a-hang-becomes-a-crash.md).
+ * Decides whether a process hangs, from one observation a second
+ * (docs/internals/adr/0068-a-hang-becomes-a-crash.md).
  *
  *   HJ1  silence is counted in observations, so a pause of the whole host is only one of them;
  *   HJ2  a wait for the disk or for a processor does not count;
- *   HJ3  a process that has not served yet may compute far longer: a replica replays its log without responding;
+ *   HJ3  a process that has not served yet may compute far longer: a replica replays its log without
+ *        responding;
  *   HJ4  while hangs recur, the least time between two restarts doubles.
  */
 

@@ -1,4 +1,7 @@
-/** Recognizes files whose name changes with their content. A wrong yes keeps an old file in browsers for a year, so doubt means no. */
+/**
+ * Recognizes files whose name changes with their content. A wrong yes keeps an old file in browsers for a
+ * year, so doubt means no.
+ */
 
 /** Of SvelteKit, Next.js, Astro and Nuxt. */
 const HASHED_DIRECTORY = /\/(?:_app\/immutable|_next\/static|_astro|_nuxt(?!\/builds\/))\//;
@@ -15,7 +18,10 @@ const WORDS = /^(?:[A-Z]?[a-z]{2,}|\d|[x_-])+$|^[^a-z]+$|^[^A-Z]+$/;
 /** Bounds the time of these patterns for the path of a request. */
 const MAX_PATH_CHARS = 512;
 
-/** Whether it is a script or style sheet whose name only a bundler would write. Vite's form of a hash also fits `jquery.scrollTo.js`. */
+/**
+ * Whether it is a script or style sheet whose name only a bundler would write. Vite's form of a hash also
+ * fits `jquery.scrollTo.js`.
+ */
 export function isHashedEntry(path: string): boolean {
   if (!/\.(?:m?js|css)$/.test(path) || !hasHashedName(path)) return false;
   return (

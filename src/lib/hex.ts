@@ -1,4 +1,7 @@
-/** Bytes ↔ lower-case hexadecimal, without any runtime's help. Each message about a sandbox has a digest, so neither direction makes a string per digit. */
+/**
+ * Bytes ↔ lower-case hexadecimal, without any runtime's help. Each message about a sandbox has a digest, so
+ * neither direction makes a string per digit.
+ */
 const PAIRS: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
 export function toHex(bytes: Uint8Array): string {

@@ -1,6 +1,6 @@
 /**
- * The text for a start that waits for the work in its function's stopping sandbox. The leader lists it among the waits of the function's
- * scale, and the command line finds it there.
+ * The text for a start that waits for the work in its function's stopping sandbox. The leader lists it among
+ * the waits of the function's scale, and the command line finds it there.
  */
 const WORK = {
   call: 'a queued call',

@@ -1,6 +1,9 @@
 /** The memory of baton's own processes on a host (docs/operate/hosts.md#sizing). */
 
-/** From this size on, the quarter that a worker does not offer has room for the other processes. A host of "2 GB" is above it. */
+/**
+ * From this size on, the quarter that a worker does not offer has room for the other processes. A host of "2
+ * GB" is above it.
+ */
 export const SMALL_HOST_MIB = 1_792;
 
 /** Gives a worker the MiB of the other baton processes on its host. */
@@ -12,7 +15,10 @@ export const neighborsMiB = (isReplica: boolean): number => (isReplica ? 352 : 1
 /** A further data plane, under load. */
 export const DATA_PLANE_MIB = 128;
 
-/** Further data planes must fit into the quarter that the worker does not offer. On a replica host of the size above, that is full. */
+/**
+ * Further data planes must fit into the quarter that the worker does not offer. On a replica host of the size
+ * above, that is full.
+ */
 export function dataPlanesWithin(hostMiB: number, isReplica: boolean): number {
   if (hostMiB < SMALL_HOST_MIB) return 1;
   const availableMiB = (hostMiB - SMALL_HOST_MIB) / 4 + neighborsMiB(true) - neighborsMiB(isReplica);

@@ -1,7 +1,7 @@
 /**
- * Branded identifiers, and the one place that decides which names are allowed. Names become NATS subject tokens, host
- * labels, file names and path segments, so the alphabet is that of a DNS label: no `.`, `*`, `>`, space or CR/LF can
- * ever reach a subject.
+ * Branded identifiers, and the one place that decides which names are allowed. Names become NATS subject
+ * tokens, host labels, file names and path segments, so the alphabet is that of a DNS label: no `.`, `*`,
+ * `>`, space or CR/LF can ever reach a subject.
  */
 import { BatonError } from './errors.ts';
 
@@ -66,8 +66,8 @@ export const functionUid = (id: number): FunctionUid => id as FunctionUid;
 const INDEXES_PER_EPOCH = 2 ** 36;
 
 /**
- * The id of a revision whose command proposes none (control-plane/functions/revision-ids.ts): the command's Raft index, and the epoch. Format 1 counts
- * as epoch 0.
+ * The id of a revision whose command proposes none (control-plane/functions/revision-ids.ts): the command's
+ * Raft index, and the epoch. Format 1 counts as epoch 0.
  */
 export function revisionId(index: number, epoch = 0): RevisionId {
   return (epoch * INDEXES_PER_EPOCH + index) as RevisionId;

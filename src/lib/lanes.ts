@@ -1,7 +1,7 @@
 /**
- * Order-independent hashing of a set: each entry hashes to 128 bits (four murmur3-style lanes over its text), and the set's
- * hash is the lane-wise sum, so that one change costs one entry. Not cryptographic: it finds differences between copies, and is no defence
- * against an attacker.
+ * Order-independent hashing of a set: each entry hashes to 128 bits (four murmur3-style lanes over its text),
+ * and the set's hash is the lane-wise sum, so that one change costs one entry. Not cryptographic: it finds
+ * differences between copies, and is no defence against an attacker.
  */
 export type Lanes = readonly [number, number, number, number];
 

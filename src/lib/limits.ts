@@ -1,16 +1,17 @@
 /**
- * The fixed limits that users and operators can reach, and the bounds that several modules share. Relations between them are asserted at
- * load, and units are in the names.
+ * The fixed limits that users and operators can reach, and the bounds that several modules share. Relations
+ * between them are asserted at load, and units are in the names.
  *
- * `npm run docs` generates docs/reference/limits.md from this table, and a test fails for a limit without its text. A line `// # Title`
- * begins a section of the page. The comment of a limit names it, and then has these tags, in Markdown:
+ * `npm run docs` generates docs/reference/limits.md from this table, and a test fails for a limit without its
+ * text. A line `// # Title` begins a section of the page. The comment of a limit names it, and then has these
+ * tags, in Markdown:
  *
  * - `@exceeded`: what happens beyond the limit.
  * - `@setting` (optional): the key that changes it.
  * - `@remarks` (optional): a note for contributors, such as the reason for the value. The page omits it.
  *
- * Not here: the ranges of function keys (api/resources/function-keys) and of configuration keys (config/), and the timers and buffer sizes that
- * are private to one module.
+ * Not here: the ranges of function keys (api/resources/function-keys) and of configuration keys (config/),
+ * and the timers and buffer sizes that are private to one module.
  */
 import { assert } from './assert.ts';
 import { LAMBDA_BODY_BYTES } from './formats.ts';
@@ -87,9 +88,15 @@ export const limits = {
    * @remarks CloudFormation has this limit for all resources.
    */
   templateFunctions: 500,
-  /** A file or directory that is packaged because the code might read it. @exceeded It is left out, and `baton deploy` names it. */
+  /**
+   * A file or directory that is packaged because the code might read it. @exceeded It is left out, and `baton
+   * deploy` names it.
+   */
   unnamedBytes: 67_108_864,
-  /** Retention of the artifact of a removed revision, on a short disk. @exceeded It is deleted; upload it again. */
+  /**
+   * Retention of the artifact of a removed revision, on a short disk. @exceeded It is deleted; upload it
+   * again.
+   */
   retiredArtifactMs: 30_000,
   /** Retention of an artifact that no revision uses. @exceeded It is deleted; upload it again. */
   unusedArtifactMs: 3_600_000,
@@ -99,7 +106,10 @@ export const limits = {
    * @remarks A smaller artifact arrives sooner than a sandbox boots.
    */
   slowFetchBytes: 1_048_576,
-  /** Time between two searches for code on workers that no revision uses. @exceeded Code that two in a row find is removed. */
+  /**
+   * Time between two searches for code on workers that no revision uses. @exceeded Code that two in a row
+   * find is removed.
+   */
   codeSweepMs: 1_800_000,
   /** Environment variables per function. @exceeded `invalid-argument`. */
   envVars: 256,
@@ -156,7 +166,9 @@ export const limits = {
    * @exceeded 431 `headers-too-large`, or 502 `bad-response` for a response.
    */
   requestHeaderBytes: 32_768,
-  /** Headers per request or response. @exceeded 431 `headers-too-large`, or 502 `bad-response` for a response. */
+  /**
+   * Headers per request or response. @exceeded 431 `headers-too-large`, or 502 `bad-response` for a response.
+   */
   requestHeaderCount: 256,
   /** Time to send the request headers. @exceeded 408 `request-timeout`. */
   requestHeaderMs: 10_000,
@@ -174,18 +186,24 @@ export const limits = {
   /**
    * Automatic retries of an idempotent request after its sandbox crashed.
    * @exceeded 502 `sandbox-crashed`.
-   * @remarks If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet another one.
+   * @remarks If a worker fails, all its sandboxes are lost within milliseconds, so the first retry may meet
+   *   another one.
    */
   crashRetries: 2,
   /** Connections per data plane listener. @exceeded New connections are closed. */
   callerConnections: 50_000,
-  /** Pipelined requests per HTTP/1.1 connection. @exceeded The data plane pauses reading from the connection. */
+  /**
+   * Pipelined requests per HTTP/1.1 connection. @exceeded The data plane pauses reading from the connection.
+   */
   pipelinedRequests: 64,
   /** Concurrent streams per HTTP/2 connection. @exceeded The client must wait or open another connection. */
   streamsPerConnection: 250,
   /** HTTP/2 receive window of a stream or a connection. @exceeded The sender waits. */
   http2WindowBytes: 16_777_216,
-  /** Memory for HTTP/2 windows, per listener and for responses from sandboxes. @exceeded Windows shrink, down to 64 KiB. */
+  /**
+   * Memory for HTTP/2 windows, per listener and for responses from sandboxes. @exceeded Windows shrink, down
+   * to 64 KiB.
+   */
   http2BufferBytes: 268_435_456,
   /** Memory of a data plane for `bufferBodyMiB`. @exceeded 503 `overloaded` for a body above 64 KiB. */
   bufferedBodiesBytes: 268_435_456,
@@ -199,7 +217,10 @@ export const limits = {
   compressionBytes: 4_194_304,
   /** Time to compress a piece. @exceeded It is sent uncompressed. */
   compressionMs: 200,
-  /** Requests of a revision that wait for the sandbox of their cookie. @exceeded Further requests move to a free sandbox. */
+  /**
+   * Requests of a revision that wait for the sandbox of their cookie. @exceeded Further requests move to a
+   * free sandbox.
+   */
   affinityWaiters: 1_000,
   /** Size of a WebSocket message to a JavaScript handler. @exceeded The socket is closed with code 1009. */
   webSocketMessageBytes: 16_777_216,
@@ -214,19 +235,34 @@ export const limits = {
   keys: 100_000,
   /** Entries in each list of `cors`. @exceeded `invalid-argument`. */
   corsEntries: 64,
-  /** Keys and client addresses whose rate one data plane tracks. @exceeded Those unused for longest start again with a full bucket. */
+  /**
+   * Keys and client addresses whose rate one data plane tracks. @exceeded Those unused for longest start
+   * again with a full bucket.
+   */
   rateBuckets: 200_000,
-  /** Interval at which a data plane shares its usage of rate limits. @exceeded Until then, the other data planes do not count it. */
+  /**
+   * Interval at which a data plane shares its usage of rate limits. @exceeded Until then, the other data
+   * planes do not count it.
+   */
   rateUsageMs: 100,
-  /** Buckets whose usage a data plane shares per interval. @exceeded The least used are counted only by this data plane. */
+  /**
+   * Buckets whose usage a data plane shares per interval. @exceeded The least used are counted only by this
+   * data plane.
+   */
   rateUsageRows: 1_000,
-  /** Part of a caller’s identity by which a rate limit counts. @exceeded Callers that differ only later share a limit. */
+  /**
+   * Part of a caller’s identity by which a rate limit counts. @exceeded Callers that differ only later share
+   * a limit.
+   */
   rateSubjectChars: 300,
   /** Length of a JWT. @exceeded 401 `invalid-credential`. */
   jwtChars: 16_384,
   /** JWTs of one issuer that a data plane verifies at a time. @exceeded 503 `overloaded`. */
   jwtVerifications: 2_000,
-  /** Verified JWTs that a data plane caches; separately, keys and vouchers. @exceeded Those unused for longest are verified again. */
+  /**
+   * Verified JWTs that a data plane caches; separately, keys and vouchers. @exceeded Those unused for longest
+   * are verified again.
+   */
   rememberedTokens: 20_000,
   /** Key sets of JWT issuers per data plane. @exceeded Those unused for longest are fetched again. */
   keySets: 2_000,
@@ -265,12 +301,16 @@ export const limits = {
   queueWindowGrownBytes: 4_194_304,
   /** Size of a small record of the queue. @exceeded A larger one waits with the large ones. */
   smallRecordBytes: 16_384,
-  /** Request body; also the result. @exceeded A request gets 413 `too-large`. Reading a result gives 410 `result-not-kept`. */
+  /**
+   * Request body; also the result. @exceeded A request gets 413 `too-large`. Reading a result gives 410
+   * `result-not-kept`.
+   */
   callBodyBytes: 1_048_576,
   /**
-   * Waiting and running calls of a function, within half of the cluster’s room that other functions leave, or nine tenths with the setting.
-   * @exceeded 503 `backlog-full`, and its stream triggers pause. Calls that arrive at the same moment can exceed the limit slightly, and a
-   * schedule always has room for one call.
+   * Waiting and running calls of a function, within half of the cluster’s room that other functions leave, or
+   * nine tenths with the setting.
+   * @exceeded 503 `backlog-full`, and its stream triggers pause. Calls that arrive at the same moment can
+   * exceed the limit slightly, and a schedule always has room for one call.
    * @setting `async.maxBacklog`.
    */
   callBacklog: 100_000,
@@ -283,17 +323,21 @@ export const limits = {
    */
   maxCallBacklog: 2_000_000,
   /**
-   * Percentage of `queue.maxMiB` for waiting and running calls. A function gets at most half of the room that the others leave.
+   * Percentage of `queue.maxMiB` for waiting and running calls. A function gets at most half of the room that
+   * the others leave.
    * @exceeded 503 `backlog-full`.
    */
   openCallsPercent: 50,
   /**
    * Percentage of `queue.maxMiB` for results and dead letters, less the open calls but at least half of it.
-   * @exceeded The functions with the most lose their oldest, with the event `calls-evicted`. Results and dead letters count separately, so
-   * successes do not push out a few dead letters.
+   * @exceeded The functions with the most lose their oldest, with the event `calls-evicted`. Results and dead
+   * letters count separately, so successes do not push out a few dead letters.
    */
   keptCallsPercent: 40,
-  /** Results and dead letters per MiB of `queue.maxMiB`. @exceeded The functions with the most lose their oldest. */
+  /**
+   * Results and dead letters per MiB of `queue.maxMiB`. @exceeded The functions with the most lose their
+   * oldest.
+   */
   keptCallsPerMebibyte: 64,
   /**
    * Results and dead letters of the cluster.
@@ -305,7 +349,10 @@ export const limits = {
   callDelayMs: 2_592_000_000,
   /** Age of a dead letter. @exceeded It is deleted. */
   deadLetterMs: 1_209_600_000,
-  /** Calls in a chain of `onSuccess` and `onFailure`. @exceeded The next is not made; the event `call-skipped` names it. */
+  /**
+   * Calls in a chain of `onSuccess` and `onFailure`. @exceeded The next is not made; the event `call-skipped`
+   * names it.
+   */
   callChain: 16,
   /**
    * Attempts of a call that are lost with their data plane.
@@ -335,7 +382,10 @@ export const limits = {
   sources: 64,
   /** Unacknowledged messages of one trigger. @exceeded The rest stay in the stream. */
   sourceMessages: 64,
-  /** Messages that one trigger leaves in their stream as too large. @exceeded Further ones count as unacknowledged. */
+  /**
+   * Messages that one trigger leaves in their stream as too large. @exceeded Further ones count as
+   * unacknowledged.
+   */
   sourceLeftMessages: 10_000,
   /** Headers of a message. @exceeded The function does not receive the rest. */
   sourceHeaders: 64,
@@ -368,15 +418,24 @@ export const limits = {
 
   /** Filling a volume and changing its owner. @exceeded The start timeout begins. */
   volumePreparationMs: 120_000,
-  /** Time to respond to the check after a `function-timeout`; up to 20 s with a longer `timeoutMs`. @exceeded The sandbox is replaced. */
+  /**
+   * Time to respond to the check after a `function-timeout`; up to 20 s with a longer `timeoutMs`. @exceeded
+   * The sandbox is replaced.
+   */
   sandboxCheckMs: 5_000,
   /** Ejection of a sandbox that fails while its siblings succeed. @exceeded It gets requests again. */
   outlierPauseMs: 5_000,
-  /** Wait of a start for a processor, besides its `startTimeoutMs`. @exceeded Further waiting counts toward the timeout. */
+  /**
+   * Wait of a start for a processor, besides its `startTimeoutMs`. @exceeded Further waiting counts toward
+   * the timeout.
+   */
   processorWaitMs: 120_000,
   /** Time for a program to load behind its open port. @exceeded Its trial fails, or it is replaced. */
   loadMs: 300_000,
-  /** Grace period of a stream whose sandbox is to stop, by default. @exceeded It ends once it is older than its `timeout`. */
+  /**
+   * Grace period of a stream whose sandbox is to stop, by default. @exceeded It ends once it is older than
+   * its `timeout`.
+   */
   streamGraceMs: 300_000,
   /**
    * Time for an ejected sandbox to recover.
@@ -394,7 +453,10 @@ export const limits = {
   sandboxesPerWorker: 4_096,
   /** Processes and threads per jail. @exceeded Creating another fails with `EAGAIN`. */
   jailProcesses: 1_024,
-  /** Open files per process in a jail. @exceeded Opening another fails with `EMFILE`. @setting the worker's own `ulimit -n`, if lower. */
+  /**
+   * Open files per process in a jail. @exceeded Opening another fails with `EMFILE`. @setting the worker's
+   * own `ulimit -n`, if lower.
+   */
   jailOpenFiles: 65_536,
   /** A public file of the host's `/etc`. @exceeded Jails do not have it. */
   jailEtcFileBytes: 16_777_216,
@@ -407,12 +469,16 @@ export const limits = {
   compileCacheBytes: 8_388_608,
   /** Compile caches in a worker’s memory. @exceeded The least recently used one is dropped. */
   workerCompileCacheBytes: 67_108_864,
-  /** Revisions of a function with a compile cache, on one worker. @exceeded The least recently used one is dropped. */
+  /**
+   * Revisions of a function with a compile cache, on one worker. @exceeded The least recently used one is
+   * dropped.
+   */
   compileCachesPerFunction: 3,
   /** Time for the last connections to close before a pause. @exceeded The sandbox stops instead. */
   pauseIdleMs: 1_000,
   /**
-   * Time for `beforeFreeze` at a pause, and for a resumed sandbox to become ready unless `startTimeoutMs` is shorter.
+   * Time for `beforeFreeze` at a pause, and for a resumed sandbox to become ready unless `startTimeoutMs` is
+   * shorter.
    * @exceeded It is killed, and a new one starts.
    * @remarks Hundreds of sandboxes that resume at once share the CPU.
    */
@@ -437,11 +503,17 @@ export const limits = {
   forkMs: 5_000,
   /** Time for which a worker boots a revision that it could not clone. @exceeded It tries a new template. */
   cloneRetryMs: 600_000,
-  /** Memory that paused sandboxes leave available, or a tenth of the total if that is more. @exceeded Paused sandboxes are evicted. */
+  /**
+   * Memory that paused sandboxes leave available, or a tenth of the total if that is more. @exceeded Paused
+   * sandboxes are evicted.
+   */
   pauseReserveMiB: 256,
   /** Longest backoff after failed starts. @exceeded The leader keeps retrying at this interval. */
   startBackoffMs: 30_000,
-  /** Connections to a worker's TLS listener; separately, from it to sandboxes. @exceeded New connections are closed. */
+  /**
+   * Connections to a worker's TLS listener; separately, from it to sandboxes. @exceeded New connections are
+   * closed.
+   */
   workerTlsConnections: 30_000,
   /**
    * Memory for the windows of a TLS connection between a data plane and a worker, beyond 64 KiB per request.
@@ -450,8 +522,8 @@ export const limits = {
    */
   muxWindowBytes: 67_108_864,
   /**
-   * Connections from a worker's functions to `BATON_URL`, of which one function may have half; separately, relayed ones to DNS servers, and
-   * those to ::1.
+   * Connections from a worker's functions to `BATON_URL`, of which one function may have half; separately,
+   * relayed ones to DNS servers, and those to ::1.
    * @exceeded New connections are closed.
    * @remarks Functions must not use up the worker's file descriptors.
    */
@@ -489,11 +561,20 @@ export const limits = {
   runGraceMs: 10_000,
   /** Time after which a process has started. @exceeded A command that waits for its start succeeds. */
   processStartMs: 5_000,
-  /** Time after which the exit of a process is no failure. @exceeded An earlier exit is restarted after a growing pause. */
+  /**
+   * Time after which the exit of a process is no failure. @exceeded An earlier exit is restarted after a
+   * growing pause.
+   */
   processProvenMs: 30_000,
-  /** Duration of a release command. @exceeded It is stopped, and the deployment fails. @setting `releaseTimeout`. */
+  /**
+   * Duration of a release command. @exceeded It is stopped, and the deployment fails. @setting
+   * `releaseTimeout`.
+   */
   releaseMs: 1_800_000,
-  /** Duration of a run without `--timeout`, and the longest `releaseTimeout`. @exceeded It is stopped, with exit status 124. */
+  /**
+   * Duration of a run without `--timeout`, and the longest `releaseTimeout`. @exceeded It is stopped, with
+   * exit status 124.
+   */
   runMs: 86_400_000,
   /** Longest `--timeout` of a run. @exceeded `invalid-argument`. */
   maxRunMs: 604_800_000,
@@ -503,7 +584,10 @@ export const limits = {
   runClientMs: 60_000,
   /** Silence of the worker of a run or a release command. @exceeded Its outcome is reported as unknown. */
   lostRunMs: 15_000,
-  /** Output that a worker holds for a client. @exceeded An attached run waits. Earlier lines of a release command are only in the logs. */
+  /**
+   * Output that a worker holds for a client. @exceeded An attached run waits. Earlier lines of a release
+   * command are only in the logs.
+   */
   runOutputBytes: 1_048_576,
   /**
    * Input in one `WriteRun` call.
@@ -540,7 +624,10 @@ export const limits = {
   registryAttempts: 4,
   /** Concurrent pulls per worker. @exceeded Further pulls wait. */
   imagePulls: 3,
-  /** Free space that pulls leave on a worker's disk. @exceeded The pull fails. Cached code is removed once less than twice this is free. */
+  /**
+   * Free space that pulls leave on a worker's disk. @exceeded The pull fails. Cached code is removed once
+   * less than twice this is free.
+   */
   diskReserveBytes: 536_870_912,
 
   // # Logs and events
@@ -573,13 +660,24 @@ export const limits = {
   notClonedChars: 300,
   /** Hints about refused connections in the log of one sandbox. @exceeded Further refusals are not logged. */
   refusalHints: 16,
-  /** Distinct refused connections that one worker records in a minute. @exceeded Further refusals get no hint. */
+  /**
+   * Distinct refused connections that one worker records in a minute. @exceeded Further refusals get no hint.
+   */
   recordedRefusals: 4_096,
-  /** Revisions with Prometheus series of their own, per process. @exceeded The rest are summed as `function="(other)"`. */
+  /**
+   * Revisions with Prometheus series of their own, per process. @exceeded The rest are summed as
+   * `function="(other)"`.
+   */
   revisionSeries: 500,
-  /** Time after a revision’s last request for which it keeps its series. @exceeded It keeps them only while it has traffic, and there is room. */
+  /**
+   * Time after a revision’s last request for which it keeps its series. @exceeded It keeps them only while it
+   * has traffic, and there is room.
+   */
   seriesIdleMs: 300_000,
-  /** Further revisions whose count of errors a data plane exports, and functions whose crashes the leader exports. @exceeded The rest have no series until their next request or crash. */
+  /**
+   * Further revisions whose count of errors a data plane exports, and functions whose crashes the leader
+   * exports. @exceeded The rest have no series until their next request or crash.
+   */
   idleSeries: 5_000,
   /** History of a function’s requests in a data plane. @exceeded The oldest are dropped. */
   historyMs: 86_400_000,
@@ -593,7 +691,9 @@ export const limits = {
   metricsSlotMs: 5_000,
   /** Points of the history in `/v1/metrics`. @exceeded The oldest are dropped. */
   metricsSlots: 60,
-  /** Window of the rates and percentiles in `baton top`. @exceeded Older requests count only in the totals. */
+  /**
+   * Window of the rates and percentiles in `baton top`. @exceeded Older requests count only in the totals.
+   */
   metricsWindowMs: 60_000,
   /** Functions in one page of `/v1/metrics`. @exceeded The rest are on the next page. */
   metricsRows: 1_000,
@@ -603,9 +703,15 @@ export const limits = {
    * @remarks The classes are errors, refusals, slow requests, cold starts, and the sample.
    */
   requestRecords: 4_000,
-  /** Ordinary requests of a function that a data plane records in a burst. @exceeded Only a sample is recorded. */
+  /**
+   * Ordinary requests of a function that a data plane records in a burst. @exceeded Only a sample is
+   * recorded.
+   */
   sampledBurst: 100,
-  /** Ordinary requests of a function that a data plane records per second after a burst. @exceeded The others are not recorded. */
+  /**
+   * Ordinary requests of a function that a data plane records per second after a burst. @exceeded The others
+   * are not recorded.
+   */
   sampledPerSecond: 2,
   /** Length of the path and of the message in a request record. @exceeded The text is shortened. */
   recordTextChars: 512,
@@ -613,9 +719,15 @@ export const limits = {
   requestStages: 24,
   /** Request records in one response. @exceeded Only the latest are returned. */
   requestPageRows: 1_000,
-  /** Failed requests that a data plane logs in a burst, and as many refused ones. @exceeded The next line counts the others. */
+  /**
+   * Failed requests that a data plane logs in a burst, and as many refused ones. @exceeded The next line
+   * counts the others.
+   */
   loggedFailuresBurst: 50,
-  /** Failed requests that a data plane logs per second after a burst. @exceeded The next line counts the others. */
+  /**
+   * Failed requests that a data plane logs per second after a burst. @exceeded The next line counts the
+   * others.
+   */
   loggedFailuresPerSecond: 5,
   /** Length of a log line. @exceeded The line is split, and `[…]` marks both sides of each cut. */
   logLineBytes: 65_536,
@@ -625,7 +737,10 @@ export const limits = {
    * @remarks This is the default of a worker's `logs.maxMiB`.
    */
   logDiskBytes: 1_073_741_824,
-  /** Workers and data planes that are known after they are lost. @exceeded The one that was lost first is forgotten. */
+  /**
+   * Workers and data planes that are known after they are lost. @exceeded The one that was lost first is
+   * forgotten.
+   */
   knownProcesses: 10_000,
   /**
    * Age of function logs, by default.
@@ -640,7 +755,10 @@ export const limits = {
   logDiskReserveBytes: 268_435_456,
   /** Log lines that wait for a worker's disk. @exceeded The function with the most loses its oldest lines. */
   logBufferBytes: 16_777_216,
-  /** Log lines that wait for a worker's collector. @exceeded The oldest lines of the function with the most are not exported. */
+  /**
+   * Log lines that wait for a worker's collector. @exceeded The oldest lines of the function with the most
+   * are not exported.
+   */
   logExportBytes: 8_388_608,
   /** Values of `containsAny` in a search of logs. @exceeded The request is refused. */
   logSearchTexts: 16,
@@ -665,35 +783,53 @@ export const limits = {
 
   // # Certificates
 
-  /** Orders of new certificates in three hours. @exceeded One more follows every 36 s. @remarks This and the next two are Let's Encrypt's. */
+  /**
+   * Orders of new certificates in three hours. @exceeded One more follows every 36 s. @remarks This and the
+   * next two are Let's Encrypt's.
+   */
   certificateOrders: 300,
   /**
    * New hosts of one registered domain in a week.
    * @exceeded One more follows every 202 minutes. Upload a wildcard for many hosts. Renewals do not count.
    */
   domainCertificates: 50,
-  /** New certificates of one host in a week, also by `baton cert renew`. @exceeded One more follows every 34 hours. */
+  /**
+   * New certificates of one host in a week, also by `baton cert renew`. @exceeded One more follows every 34
+   * hours.
+   */
   hostCertificates: 5,
   /**
    * Longest wait after the ACME CA has refused a host; the first is 10 s.
-   * @exceeded The order is repeated. `baton cert renew` ends the wait for one host, and `baton https enable` for all.
+   * @exceeded The order is repeated. `baton cert renew` ends the wait for one host, and `baton https enable`
+   *   for all.
    */
   refusedOrderMs: 21_600_000,
-  /** Longest wait while the ACME CA is down, unless it sends `Retry-After`. @exceeded The orders are repeated. */
+  /**
+   * Longest wait while the ACME CA is down, unless it sends `Retry-After`. @exceeded The orders are repeated.
+   */
   acmeOutageMs: 600_000,
 
   // # Health and alerts
 
-  /** Free space of a disk, or 5 % of a small one. @exceeded With less, `baton status` names the disk. So it does below 16,384 free inodes. */
+  /**
+   * Free space of a disk, or 5 % of a small one. @exceeded With less, `baton status` names the disk. So it
+   * does below 16,384 free inodes.
+   */
   lowDiskBytes: 268_435_456,
-  /** Difference between a host’s clock and the cluster’s time. @exceeded baton’s processes use the cluster’s time, and `baton status` names the host. */
+  /**
+   * Difference between a host’s clock and the cluster’s time. @exceeded baton’s processes use the cluster’s
+   * time, and `baton status` names the host.
+   */
   clockSkewMs: 10_000,
-  /** Errors among a function’s requests in a minute. @exceeded It is `failing` in `baton top` and the dashboard. */
+  /**
+   * Errors among a function’s requests in a minute. @exceeded It is `failing` in `baton top` and the
+   * dashboard.
+   */
   failingPercent: 5,
   /**
    * Failed or abandoned requests of a function in a minute, or failed requests in a row.
-   * @exceeded The alert `errors`, under the next two conditions. Abandoned requests may be long polls, so they do not count while the function
-   * has a success every 90 s and is not overloaded.
+   * @exceeded The alert `errors`, under the next two conditions. Abandoned requests may be long polls, so
+   * they do not count while the function has a success every 90 s and is not overloaded.
    */
   alertErrors: 5,
   /**
@@ -707,7 +843,10 @@ export const limits = {
    * @remarks One burst of errors stays in the counts for `metricsWindowMs`.
    */
   alertErrorsMs: 75_000,
-  /** Time since the last of a function’s failures in a row, or since its last dead letter. @exceeded The alert ends. */
+  /**
+   * Time since the last of a function’s failures in a row, or since its last dead letter. @exceeded The alert
+   * ends.
+   */
   alertMemoryMs: 86_400_000,
   /** Crashes of a function, including kills for memory. @exceeded The alert `crashes`. */
   alertCrashes: 3,
@@ -722,9 +861,15 @@ export const limits = {
   plannedWorkMs: 600_000,
   /** Time for which processes run different versions. @exceeded An alert. */
   mixedVersionsMs: 3_600_000,
-  /** Time for a receiver to respond. @exceeded The delivery is retried. Three failures in a row are a problem in `baton status`. */
+  /**
+   * Time for a receiver to respond. @exceeded The delivery is retried. Three failures in a row are a problem
+   * in `baton status`.
+   */
   alertDeliveryMs: 10_000,
-  /** Longest pause before a failed delivery is retried, also with `Retry-After`; the first is 1 s. @exceeded It is retried. */
+  /**
+   * Longest pause before a failed delivery is retried, also with `Retry-After`; the first is 1 s. @exceeded
+   * It is retried.
+   */
   alertRetryMs: 300_000,
 
   // # Cluster and API
@@ -776,7 +921,10 @@ export const limits = {
    * @remarks It is longer than a trial. A failed deployment keeps its parts on a short disk for this long.
    */
   reservedPartsMs: 900_000,
-  /** Uploads by tokens with a prefix that the leader remembers. @exceeded The oldest are forgotten; upload the artifact again. */
+  /**
+   * Uploads by tokens with a prefix that the leader remembers. @exceeded The oldest are forgotten; upload the
+   * artifact again.
+   */
   notedUploads: 10_000,
   /** JSON body of an HTTP API request. @exceeded `too-large`. */
   apiBodyBytes: 1_048_576,
@@ -802,7 +950,10 @@ export const limits = {
   removedReplicas: 1_000,
   /** Changes waiting to be committed. @exceeded `unavailable`. */
   raftProposals: 4_096,
-  /** Election timeouts for which a busy or starved replica keeps its term. @exceeded Another leader is elected. */
+  /**
+   * Election timeouts for which a busy or starved replica keeps its term. @exceeded Another leader is
+   * elected.
+   */
   stallTimeouts: 20,
   /**
    * Election timeouts for which a replica that hangs in a system call keeps its term.
@@ -859,7 +1010,10 @@ export const limits = {
    * @remarks The authority must outlast its certificates.
    */
   authorityReserveMs: 31_536_000_000,
-  /** Replacements of the authority that a client with an old `ca.crt` survives. @exceeded The client needs the new `ca.crt`. */
+  /**
+   * Replacements of the authority that a client with an old `ca.crt` survives. @exceeded The client needs the
+   * new `ca.crt`.
+   */
   crossCertificates: 4,
   /** Keys for secrets that a new replica host receives. @exceeded The oldest are dropped. */
   distributedSecretsKeys: 100,
@@ -867,9 +1021,15 @@ export const limits = {
   initTokenUses: 10,
   /** Difference between the clocks of a joining host and the cluster. @exceeded The join is refused. */
   hostClockSkewMs: 60_000,
-  /** Wait of `baton host init`, `join`, `leave` or `upgrade` without progress. @exceeded The command fails, and can be repeated. */
+  /**
+   * Wait of `baton host init`, `join`, `leave` or `upgrade` without progress. @exceeded The command fails,
+   * and can be repeated.
+   */
   hostWaitMs: 300_000,
-  /** Wait for a host to serve, while half of its processors are busy. @exceeded The command fails, and can be repeated. */
+  /**
+   * Wait for a host to serve, while half of its processors are busy. @exceeded The command fails, and can be
+   * repeated.
+   */
   hostBusyWaitMs: 3_600_000,
   /** Time for a process to become healthy in `baton host upgrade`. @exceeded The upgrade is rolled back. */
   hostHealthMs: 90_000,
@@ -879,7 +1039,10 @@ export const limits = {
   agentPortsMs: 15_000,
   /** Log of a process in a local cluster, or on a host without systemd. @exceeded It is moved to `log.1`. */
   hostLogBytes: 67_108_864,
-  /** Duration of an interrupted `baton host upgrade`. @exceeded Other hosts may restart, and the drain of its worker ends. */
+  /**
+   * Duration of an interrupted `baton host upgrade`. @exceeded Other hosts may restart, and the drain of its
+   * worker ends.
+   */
   hostRestartMs: 600_000,
   /** Wait for a removed host to stop its processes. @exceeded The removal continues. */
   hostStopMs: 60_000,
@@ -902,19 +1065,30 @@ export const limits = {
    * @remarks The bound is approximate.
    */
   reportedBuckets: 4_096,
-  /** Time between two reports of a process’ version and certificate expiry. @exceeded `baton status` shows the previous ones until then. */
+  /**
+   * Time between two reports of a process’ version and certificate expiry. @exceeded `baton status` shows the
+   * previous ones until then.
+   */
   processInfoMs: 5_000,
   /** Failed checks of disks and connections in the report of a process. @exceeded The oldest are left out. */
   processFaults: 64,
-  /** Suspect peers in a report of a data plane, and silent ones in a beacon. @exceeded The oldest are left out. */
+  /**
+   * Suspect peers in a report of a data plane, and silent ones in a beacon. @exceeded The oldest are left
+   * out.
+   */
   suspicions: 64,
-  /** Sandboxes whose results are in one report of a data plane. @exceeded The others wait for the next report. */
+  /**
+   * Sandboxes whose results are in one report of a data plane. @exceeded The others wait for the next report.
+   */
   resultRows: 64,
   /** Results of requests at one sandbox in one report of a data plane. @exceeded The oldest are left out. */
   resultsPerRow: 16,
   /** Length of a text about a failed check. @exceeded The text is truncated. */
   faultChars: 300,
-  /** Length of a version or of a certificate’s name in the report of a process. @exceeded The text is truncated. */
+  /**
+   * Length of a version or of a certificate’s name in the report of a process. @exceeded The text is
+   * truncated.
+   */
   processInfoChars: 80,
   /**
    * Size of a NATS message.
@@ -991,8 +1165,8 @@ export const limits = {
   /**
    * Connections from a data plane to one sandbox or peer.
    * @exceeded Further requests wait for a connection.
-   * @remarks A peer queues for many functions. This is above every other bound on requests in flight, so that no request waits for a
-   * connection, where its deadline would not apply.
+   * @remarks A peer queues for many functions. This is above every other bound on requests in flight, so that
+   * no request waits for a connection, where its deadline would not apply.
    */
   connectionsPerAddress: 16_384,
   /**

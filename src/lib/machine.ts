@@ -17,7 +17,10 @@ export interface Libraries {
   readonly missing: readonly string[];
 }
 
-/** Shared libraries that interpreters and packages often link. A list of all would add kilobytes to each worker's reports. */
+/**
+ * Shared libraries that interpreters and packages often link. A list of all would add kilobytes to each
+ * worker's reports.
+ */
 export const REPORTED_LIBRARIES: readonly string[] = [
   'libatomic.so.1',
   'libcrypt.so.1',

@@ -1,4 +1,7 @@
-/** Times and sizes as people write them: `90s`, `1m30s`, `128Mi`, `500m`. Each function returns undefined for text that has no unit or is ambiguous. */
+/**
+ * Times and sizes as people write them: `90s`, `1m30s`, `128Mi`, `500m`. Each function returns undefined for
+ * text that has no unit or is ambiguous.
+ */
 
 const TIME_UNITS_MS: Readonly<Record<string, number>> = {
   ...unit(1, 'ms', 'msec', 'millis', 'millisecond', 'milliseconds'),

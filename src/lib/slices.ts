@@ -1,4 +1,7 @@
-/** Spreads a pass over a large table across turns, in code that has no turn loop. The table may change during a pause. */
+/**
+ * Spreads a pass over a large table across turns, in code that has no turn loop. The table may change during
+ * a pause.
+ */
 import { sleep } from './waiting.ts';
 
 export const SLICE_ROWS = 256;

@@ -1,6 +1,7 @@
 /**
- * A subscription is an open response whose client reconnects when it ends: an upgrade, or the event stream of a synchronous GET. It is the only
- * response that baton may end as if it were complete. Data planes and the JavaScript runtime share this definition.
+ * A subscription is an open response whose client reconnects when it ends: an upgrade, or the event stream of
+ * a synchronous GET. It is the only response that baton may end as if it were complete. Data planes and the
+ * JavaScript runtime share this definition.
  */
 
 export interface OpenResponse {

@@ -1,4 +1,7 @@
-/** Failures of the call store after which a write has certainly not taken effect, because it never left this process. */
+/**
+ * Failures of the call store after which a write has certainly not taken effect, because it never left this
+ * process.
+ */
 import { BatonError, isBatonError } from './errors.ts';
 
 /** `busy`: the store works, and other operations took all the time. `failed`: any other reason. */

@@ -1,4 +1,7 @@
-/** A peer's answer to a probe names its incarnation and its age. Requests that are older went to an earlier process. */
+/**
+ * A peer's answer to a probe names its incarnation and its age. Requests that are older went to an earlier
+ * process.
+ */
 
 export interface Uptime {
   /** Only compared for equality. */

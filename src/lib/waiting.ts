@@ -1,9 +1,9 @@
 /**
- * The only `sleep` and `until`. Roles pass their clock port, so the simulator controls their waits. All other code passes `systemClock`.
- * test/unit/house/sleeps.test.ts rejects any other sleep in src and cluster.
+ * The only `sleep` and `until`. Roles pass their clock port, so the simulator controls their waits. All other
+ * code passes `systemClock`. test/unit/house/sleeps.test.ts rejects any other sleep in src and cluster.
  *
- * `until` polls for a condition. An attempt returns its result, or `false`, `undefined` or an `Obstacle` for "not yet". `until` reports the
- * obstacle when it changes, and fails with it at the timeout:
+ * `until` polls for a condition. An attempt returns its result, or `false`, `undefined` or an `Obstacle` for
+ * "not yet". `until` reports the obstacle when it changes, and fails with it at the timeout:
  *
  *   const attempt = async () => {
  *     const { done, waitsFor } = await client.call('removeReplica', { id });
@@ -11,12 +11,14 @@
  *   };
  *   await until(systemClock, attempt, { everyMs: 250, timeoutMs: 60_000, signal, progress });
  *
- * `holdsWithin` returns `false` instead of failing, and `within` limits the wait for one promise. Periodic work, and retries with a policy
- * of their own, such as an ACME server's `Retry-After`, call `sleep` directly.
+ * `holdsWithin` returns `false` instead of failing, and `within` limits the wait for one promise. Periodic
+ * work, and retries with a policy of their own, such as an ACME server's `Retry-After`, call `sleep`
+ * directly.
  *
  * Other files have related tools:
  *
- * - `Slices` (slices.ts) pauses a periodic pass over a large table. A leader's service uses `Leadership.forEach` instead.
+ * - `Slices` (slices.ts) pauses a periodic pass over a large table. A leader's service uses
+ *   `Leadership.forEach` instead.
  * - `isTransient` (errors.ts) decides whether a failed call to the cluster is worth repeating.
  * - `PolledFiles` (os/polled-files.ts) follows files that may change.
  * - cli/progress/follow.ts is the loop of commands that print until Ctrl-C.
@@ -85,7 +87,10 @@ export type Attempt<T> = T | Obstacle | false | undefined;
 export interface Polling {
   /** The pause between two attempts, or a function of the time since the wait began. */
   readonly everyMs: number | ((waitedMs: number) => number);
-  /** The limit of the whole wait; none by default. An attempt is never interrupted, and the last one follows the last pause. */
+  /**
+   * The limit of the whole wait; none by default. An attempt is never interrupted, and the last one follows
+   * the last pause.
+   */
   readonly timeoutMs?: number | undefined;
   /** The limit for one obstacle; it restarts when the line changes. */
   readonly stallMs?: number | undefined;
@@ -101,7 +106,8 @@ export interface Polling {
 
 /**
  * Repeats `attempt` until it has a result. An error that it throws ends the wait.
- * @throws at a limit, the last obstacle's `failure`, or else BatonError `timeout` with `what` and the obstacle's line
+ * @throws at a limit, the last obstacle's `failure`, or else BatonError `timeout` with `what` and the
+ *   obstacle's line
  */
 export async function until<T>(
   clock: Timers,

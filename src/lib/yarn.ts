@@ -1,5 +1,6 @@
 /**
- * Whether a project uses Yarn 2 or later, which runs no `pre` and `post` scripts: https://yarnpkg.com/advanced/lifecycle-scripts
+ * Whether a project uses Yarn 2 or later, which runs no `pre` and `post` scripts:
+ * https://yarnpkg.com/advanced/lifecycle-scripts
  * @param lock the text of yarn.lock, or its beginning
  */
 export function isModernYarn(packageManager: string | undefined, lock: string): boolean {

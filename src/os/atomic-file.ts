@@ -1,4 +1,7 @@
-/** Replaces a file in one step: a reader gets the old or the new content, also if the writer is killed or the power fails. */
+/**
+ * Replaces a file in one step: a reader gets the old or the new content, also if the writer is killed or the
+ * power fails.
+ */
 import {
   chmodSync,
   chownSync,

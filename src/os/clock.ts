@@ -2,8 +2,8 @@
 import type { Clock, Timer } from '../ports/system.ts';
 
 /**
- * Both clocks read the machine's monotonic time; one begins with this process, the other with the machine. So times of two processes on one
- * machine can be compared, even if the wall clock is changed.
+ * Both clocks read the machine's monotonic time; one begins with this process, the other with the machine. So
+ * times of two processes on one machine can be compared, even if the wall clock is changed.
  */
 const ORIGIN_TRIES = 16;
 const ORIGIN_MS = originMs();
@@ -27,8 +27,8 @@ export const backgroundClock: Pick<Clock, 'after'> = {
 };
 
 /**
- * Takes the reading with the shortest time between the two clocks: if the process is interrupted between them, all of its times would be
- * off by that much.
+ * Takes the reading with the shortest time between the two clocks: if the process is interrupted between
+ * them, all of its times would be off by that much.
  */
 function originMs(): number {
   let best = { aroundMs: Infinity, originMs: 0 };

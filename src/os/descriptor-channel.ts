@@ -1,6 +1,6 @@
 /**
- * Messages with a file descriptor, between any two processes of a Linux host (SCM_RIGHTS in unix(7)). Node passes descriptors only to its
- * own children. The layouts are those of x64 and arm64.
+ * Messages with a file descriptor, between any two processes of a Linux host (SCM_RIGHTS in unix(7)). Node
+ * passes descriptors only to its own children. The layouts are those of x64 and arm64.
  */
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -85,7 +85,10 @@ function openSocket(action: 'bind' | 'connect', path: string): number {
   }
 }
 
-/** An abstract name has no file. Every process of this network namespace can connect to it, and no other. @throws BatonError */
+/**
+ * An abstract name has no file. Every process of this network namespace can connect to it, and no other.
+ * @throws BatonError
+ */
 export function listenAtName(name: string): number {
   const listener = openAt('bind', `\0${name}`, `@${name}`);
   call('listen', listener, BACKLOG);
@@ -104,7 +107,10 @@ export function* acceptWaiting(listener: number): Generator<number> {
   }
 }
 
-/** The message keeps a copy of the descriptor open until it is read. @returns false if the other side is gone, or has hundreds unread */
+/**
+ * The message keeps a copy of the descriptor open until it is read.
+ * @returns false if the other side is gone, or has hundreds unread
+ */
 export function sendMessage(channel: number, text: string, fd?: number): boolean {
   control.set([CONTROL_BYTES, 0, SOL_SOCKET, SCM_RIGHTS, fd ?? -1]);
   const message = msghdr(payload.write(text), fd === undefined ? 0 : CONTROL_BYTES);

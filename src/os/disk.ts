@@ -33,7 +33,9 @@ function spaceOf({ bavail, blocks, bsize, ffree, files }: StatsFs): Omit<DiskSta
   };
 }
 
-/** One file at a time, which leaves the thread pool to other work. Files that vanish meanwhile count as empty. */
+/**
+ * One file at a time, which leaves the thread pool to other work. Files that vanish meanwhile count as empty.
+ */
 export async function directoryBytes(directory: string): Promise<number> {
   let bytes = 0;
   for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
@@ -58,7 +60,10 @@ async function openUnnamed(directory: string): Promise<FileHandle> {
   return file;
 }
 
-/** A test allocates a block, which fails on a full disk. It also overwrites and syncs another, which needs no commit of a journal. */
+/**
+ * A test allocates a block, which fails on a full disk. It also overwrites and syncs another, which needs no
+ * commit of a journal.
+ */
 export class DiskTester {
   readonly #directory: string;
   #openFile: FileHandle | undefined;

@@ -13,8 +13,9 @@ let collect: Collect | undefined;
 let uncollectedBytes = 0;
 
 /**
- * A stream's buffers lie outside the heap and hardly fill it, so V8 lets tens of MiB of used ones pile up between two collections. Call this
- * for each buffer of a long stream. It collects only the young generation, so its time does not grow with the process' tables.
+ * A stream's buffers lie outside the heap and hardly fill it, so V8 lets tens of MiB of used ones pile up
+ * between two collections. Call this for each buffer of a long stream. It collects only the young generation,
+ * so its time does not grow with the process' tables.
  */
 export function countGarbage(bytes: number): void {
   uncollectedBytes += bytes;
@@ -25,8 +26,9 @@ export function countGarbage(bytes: number): void {
 }
 
 /**
- * A buffer that has survived two young collections stays until a full one. This empties it, and moves its memory to a young object that
- * nothing refers to. Only the buffer's sole owner may call it. A part of a larger buffer, such as Node's pool, is left alone.
+ * A buffer that has survived two young collections stays until a full one. This empties it, and moves its
+ * memory to a young object that nothing refers to. Only the buffer's sole owner may call it. A part of a
+ * larger buffer, such as Node's pool, is left alone.
  */
 export function discard({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength === buffer.byteLength)
@@ -34,8 +36,9 @@ export function discard({ buffer, byteLength }: Uint8Array): void {
 }
 
 /**
- * The start of a process leaves copies of its source and of its compiled code, and a large young generation. An idle process would keep
- * them. Call this once: it blocks for tens of milliseconds, and discards optimized code.
+ * The start of a process leaves copies of its source and of its compiled code, and a large young generation.
+ * An idle process would keep them. Call this once: it blocks for tens of milliseconds, and discards optimized
+ * code.
  */
 export function collectAllGarbage(): void {
   (globalThis.gc ?? exposeCollector())?.(EVERYTHING);

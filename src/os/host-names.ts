@@ -1,8 +1,10 @@
 /**
- * Addresses of hosts that are known by name. A lookup for each connection would add its time, and its failures, to requests.
+ * Addresses of hosts that are known by name. A lookup for each connection would add its time, and its
+ * failures, to requests.
  *
- * A name has at most one lookup in progress. That of a removed container can hang for seconds, and libuv runs only two lookups at once
- * by default (`slow_work_thread_threshold` in its threadpool.c), so a second one would block all other names.
+ * A name has at most one lookup in progress. That of a removed container can hang for seconds, and libuv runs
+ * only two lookups at once by default (`slow_work_thread_threshold` in its threadpool.c), so a second one
+ * would block all other names.
  */
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';

@@ -11,7 +11,10 @@ export function textOf(file: string): string {
   }
 }
 
-/** Each ancestor of a cgroup can have a limit. Inside a container the path may be the host's, and only the root exists. */
+/**
+ * Each ancestor of a cgroup can have a limit. Inside a container the path may be the host's, and only the
+ * root exists.
+ */
 export function pathsUpFrom(path: string | undefined): readonly string[] {
   if (path === undefined) return [];
   return path === dirname(path) ? [path] : [path, ...pathsUpFrom(dirname(path))];

@@ -1,6 +1,7 @@
 /**
- * Calls C functions through koffi's prebuilt addon (https://koffi.dev/). npm installs only the package of this platform. The addon is one
- * file that needs none of koffi's JavaScript, so a sandbox can load a copy of it with `process.dlopen`.
+ * Calls C functions through koffi's prebuilt addon (https://koffi.dev/). npm installs only the package of
+ * this platform. The addon is one file that needs none of koffi's JavaScript, so a sandbox can load a copy of
+ * it with `process.dlopen`.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,6 +1,7 @@
 /**
- * A layer in pieces (ADR 63). The pieces have the layer's bytes in order, without the cuts: ranges that differ in each build. One more blob
- * has a record for each cut: the count of bytes before it (32 bits), its length (16 bits), both big-endian, and its bytes.
+ * A layer in pieces (ADR 63). The pieces have the layer's bytes in order, without the cuts: ranges that
+ * differ in each build. One more blob has a record for each cut: the count of bytes before it (32 bits), its
+ * length (16 bits), both big-endian, and its bytes.
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -38,7 +39,8 @@ export function storedPaths(layer: Layer): readonly string[] {
 }
 
 /**
- * Writes the layer's original blob, if it is in pieces. The caller has checked that its stored paths are blobs of the layout.
+ * Writes the layer's original blob, if it is in pieces. The caller has checked that its stored paths are
+ * blobs of the layout.
  * @param pace awaited between writes
  * @throws BatonError `damaged`
  */

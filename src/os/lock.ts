@@ -1,6 +1,6 @@
 /**
- * A lock between processes: a file that only one of them can create. The file of a holder that has ended is taken over.
- * The last release reads these files too, so each user of the lock keeps its own format.
+ * A lock between processes: a file that only one of them can create. The file of a holder that has ended is
+ * taken over. The last release reads these files too, so each user of the lock keeps its own format.
  */
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { systemClock } from './clock.ts';
@@ -14,9 +14,14 @@ export interface Lock {
   /** Names this process. */
   readonly text: string;
   readonly mode: number;
-  /** The error that names the holder of a file with this text. Undefined: the text names no running process. */
+  /**
+   * The error that names the holder of a file with this text. Undefined: the text names no running process.
+   */
   readonly refusal?: (text: string) => BatonError | undefined;
-  /** A file that names no running process is taken over at this age. Until then, its holder may be about to write it. */
+  /**
+   * A file that names no running process is taken over at this age. Until then, its holder may be about to
+   * write it.
+   */
   readonly staleMs: number;
 }
 

@@ -3,7 +3,9 @@ import { copyFile, stat, truncate } from 'node:fs/promises';
 import { explain } from '../lib/errors.ts';
 import { limits } from '../lib/limits.ts';
 
-/** The logs that a process of a local cluster rotates, one path a line. Such a cluster may have no supervisor. */
+/**
+ * The logs that a process of a local cluster rotates, one path a line. Such a cluster may have no supervisor.
+ */
 export const ROTATED_LOGS_VARIABLE = 'BATON_ROTATED_LOGS';
 export const LOG_CHECK_MS = 60_000;
 

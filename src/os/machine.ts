@@ -22,7 +22,10 @@ export async function thisMachine(): Promise<Machine> {
   };
 }
 
-/** Reports the version of a Node program whenever its file is replaced, as by a package upgrade. @returns a function that stops it */
+/**
+ * Reports the version of a Node program whenever its file is replaced, as by a package upgrade.
+ * @returns a function that stops it
+ */
 export function watchNode(path: string, everyMs: number, onVersion: (version: string) => void): () => void {
   const probe = async (): Promise<void> => {
     const { stdout } = await promisify(execFile)(path, ['--version'], { cwd: '/' });

@@ -1,4 +1,7 @@
-/** Lets another thread see whether the main thread works, from `/proc/PID/task/TID/status` (proc_pid_status(5)). */
+/**
+ * Lets another thread see whether the main thread works, from `/proc/PID/task/TID/status`
+ * (proc_pid_status(5)).
+ */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 /** Also while it waits for a processor, or its cgroup is throttled. */
@@ -9,8 +12,9 @@ const SLEEPS = /^voluntary_ctxt_switches:\s+(\d+)/m;
 const statusOf = (thread: string): string => readFileSync(`/proc/self/task/${thread}/status`, 'latin1');
 
 /**
- * @returns a function that is true if the main thread has not run since the last call, and no thread but the caller wants to: the main
- *   thread waits for the helpers of a garbage collection. It is false where the system does not show this
+ * @returns a function that is true if the main thread has not run since the last call, and no thread but the
+ *   caller wants to: the main thread waits for the helpers of a garbage collection. It is false where the
+ *   system does not show this
  */
 export function watchMainThread(): () => boolean {
   let lastSleeps = 0;

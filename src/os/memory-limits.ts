@@ -1,4 +1,7 @@
-/** The memory limits of this process' cgroups (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory, and cgroup-v1/memory.html). */
+/**
+ * The memory limits of this process' cgroups (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory, and
+ * cgroup-v1/memory.html).
+ */
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { pathsUpFrom, textOf } from './kernel-files.ts';

@@ -1,4 +1,7 @@
-/** Connections to servers outside the cluster. They follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which Node ignores. Import it on demand. */
+/**
+ * Connections to servers outside the cluster. They follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which
+ * Node ignores. Import it on demand.
+ */
 import { EnvHttpProxyAgent, Pool, type Dispatcher } from 'undici';
 import { BatonError } from '../lib/errors.ts';
 import { hasProxy, proxyOf } from './proxy-variables.ts';
@@ -6,13 +9,17 @@ import { hasProxy, proxyOf } from './proxy-variables.ts';
 export interface OutboundLimits {
   readonly connectMs: number;
   readonly silenceMs: number;
-  /** Of a response. Give each request a `highWaterMark` of at least this: undici 7 fails an assertion if the server closes while a body is paused. */
+  /**
+   * Of a response. Give each request a `highWaterMark` of at least this: undici 7 fails an assertion if the
+   * server closes while a body is paused.
+   */
   readonly maxBytes?: number;
 }
 
 /**
  * Destroy it after use.
- * @param only the server of all its requests. Then only the variable of that scheme counts, and none for loopback or a range in `NO_PROXY`
+ * @param only the server of all its requests. Then only the variable of that scheme counts, and none for
+ *   loopback or a range in `NO_PROXY`
  * @throws BatonError `invalid-argument` that names a wrong variable
  */
 export function outboundAgent(
@@ -32,7 +39,10 @@ export function outboundAgent(
   });
 }
 
-/** Its errors name the proxy. With its own error for a closed connection, undici would also reconnect without end. */
+/**
+ * Its errors name the proxy. With its own error for a closed connection, undici would also reconnect without
+ * end.
+ */
 class Tunnels extends Pool {
   override async connect(options: Dispatcher.ConnectOptions): Promise<Dispatcher.ConnectData> {
     const failure = (cause: string): BatonError =>

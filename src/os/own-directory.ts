@@ -1,4 +1,7 @@
-/** Directories in places such as /tmp, where the system removes unused ones, and any user can then take their name. */
+/**
+ * Directories in places such as /tmp, where the system removes unused ones, and any user can then take their
+ * name.
+ */
 import { lstatSync, mkdirSync } from 'node:fs';
 import { BatonError } from '../lib/errors.ts';
 

@@ -1,4 +1,7 @@
-/** Follows the text of files. They are polled: a watch misses a file that is replaced by a link, as Kubernetes does. */
+/**
+ * Follows the text of files. They are polled: a watch misses a file that is replaced by a link, as Kubernetes
+ * does.
+ */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { explain } from '../lib/errors.ts';
@@ -12,7 +15,8 @@ export class PolledFiles {
 
   /**
    * @param text the joined texts that are in use; undefined: the first read applies them
-   * @param apply receives each new text. If it throws, the next read calls it again: files are replaced one after the other.
+   * @param apply receives each new text. If it throws, the next read calls it again: files are replaced one
+   *   after the other.
    */
   constructor(paths: readonly string[], text: string | undefined, apply: (text: string) => void) {
     this.#paths = paths;

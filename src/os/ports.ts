@@ -1,13 +1,16 @@
 /**
- * Tests whether a port is free. On Linux, a listener on all addresses collides with one on a single address. macOS allows both, and gives
- * the connections to the second (https://github.com/nodejs/node/issues/14618), so each address needs a probe of its own.
+ * Tests whether a port is free. On Linux, a listener on all addresses collides with one on a single address.
+ * macOS allows both, and gives the connections to the second (https://github.com/nodejs/node/issues/14618),
+ * so each address needs a probe of its own.
  */
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 const WILDCARDS = ['0.0.0.0', '::'];
 
-/** Whether a server can listen there, without losing connections to another program or taking them from it. */
+/**
+ * Whether a server can listen there, without losing connections to another program or taking them from it.
+ */
 export async function isPortFree(host: string, port: number): Promise<boolean> {
   if ((await listenFailure(host, port)) !== undefined) return false;
   // Any other failure means that this machine lacks the address.

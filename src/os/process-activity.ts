@@ -7,7 +7,10 @@ import { textOf } from './kernel-files.ts';
 
 /** USER_HZ is 100 on x64 and arm64. */
 const MS_PER_TICK = 10;
-/** write, pwrite64, fsync and fdatasync. With FUSE, or a logger whose disk hangs, their sleep is an ordinary one. */
+/**
+ * write, pwrite64, fsync and fdatasync. With FUSE, or a logger whose disk hangs, their sleep is an ordinary
+ * one.
+ */
 const WRITING_CALLS: readonly number[] = process.arch === 'arm64' ? [64, 68, 82, 83] : [1, 18, 74, 75];
 
 interface Sample {
@@ -67,7 +70,10 @@ function fromPs(pid: number): Sample {
 export type IdleLoop =
   /** Go moves work between its threads. */
   | 'nothing'
-  /** Its event loop runs, so the probe has not reached it: a data plane that drains leaves its ports to the agent. */
+  /**
+   * Its event loop runs, so the probe has not reached it: a data plane that drains leaves its ports to the
+   * agent.
+   */
   | 'alive'
   /** It has no port to probe, and always has a timer. */
   | 'serving';

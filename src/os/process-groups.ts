@@ -1,6 +1,6 @@
 /**
- * Records the process groups that a process has started, so that others can end them after its death. Linux needs no record: /proc shows
- * the variables that the processes have inherited.
+ * Records the process groups that a process has started, so that others can end them after its death. Linux
+ * needs no record: /proc shows the variables that the processes have inherited.
  */
 import { lstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -49,7 +49,10 @@ export class ProcessGroups {
   }
 }
 
-/** The recorded groups whose leaders still run. A process that has only got the same pid has another start time. */
+/**
+ * The recorded groups whose leaders still run. A process that has only got the same pid has another start
+ * time.
+ */
 export function survivingGroups(directory: string): readonly number[] {
   try {
     if (lstatSync(directory).uid !== process.getuid?.()) return [];

@@ -8,13 +8,17 @@ export interface StartedProcess {
   readonly startedAt: string;
 }
 
-/** From proc(5): fields 1, 3 and 22. Undefined if the process is gone or hidden from this user, or if the system has no /proc. */
+/**
+ * From proc(5): fields 1, 3 and 22. Undefined if the process is gone or hidden from this user, or if the
+ * system has no /proc.
+ */
 export function inProc(pid: number | 'self'): StartedProcess | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The name in parentheses may hold anything.
     const { 0: state, 19: startedAt } = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    // The first thread may have ended while others still hold its ports: on a busy machine a killed process takes a while to end.
+    // The first thread may have ended while others still hold its ports: on a busy machine a killed process
+    // takes a while to end.
     const isGone = state === 'Z' && readdirSync(`/proc/${pid}/task`).length <= 1;
     return isGone || startedAt === undefined ? undefined : { pid: parseInt(stat, 10), startedAt };
   } catch {
@@ -46,5 +50,8 @@ export function thisProcess(): StartedProcess {
   return { pid: process.pid, startedAt: startTime(process.pid) ?? '' };
 }
 
-/** Names a file of the command that started this process. While the process rewrites it with a reason, a stop does not kill it. */
+/**
+ * Names a file of the command that started this process. While the process rewrites it with a reason, a stop
+ * does not kill it.
+ */
 export const STOP_FILE_VARIABLE = 'BATON_STOP_FILE';

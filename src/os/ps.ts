@@ -1,4 +1,7 @@
-/** Runs ps(1), for systems without /proc. Use only the options that macOS and Linux share, so that tests can run on either. */
+/**
+ * Runs ps(1), for systems without /proc. Use only the options that macOS and Linux share, so that tests can
+ * run on either.
+ */
 import { execFile, execFileSync } from 'node:child_process';
 
 /** Times are printed in the caller's zone and language, which differ between a terminal and an editor. */

@@ -34,7 +34,8 @@ function keepChannel(): void {
 }
 
 /**
- * The program keeps the pid, the environment, the standard streams, the IPC channel and the descriptors that its arguments name.
+ * The program keeps the pid, the environment, the standard streams, the IPC channel and the descriptors that
+ * its arguments name.
  * @throws if this platform cannot do that
  */
 export function replaceProcess(file: string, args: readonly string[]): never {

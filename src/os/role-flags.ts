@@ -1,4 +1,6 @@
-/** The flags of Node for replicas, data planes and workers (docs/internals/adr/0066-roles-set-their-flags.md). */
+/**
+ * The flags of Node for replicas, data planes and workers (docs/internals/adr/0066-roles-set-their-flags.md).
+ */
 import { availableParallelism } from 'node:os';
 import { explain } from '../lib/errors.ts';
 import { SMALL_HOST_MIB } from '../lib/host-memory.ts';
@@ -15,14 +17,17 @@ type Role = 'control-plane' | 'data-plane' | 'worker';
 export function roleFlags(role: Role, memoryMiB: number = totalMemoryMiB()): string[] {
   const isSmall = memoryMiB < SMALL_HOST_MIB;
   return [
-    // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the records of sandboxes.
-    // On a small host, the functions need that memory. A series of deployments grows the generation to its limit.
+    // With a young generation of 16 MiB, a new leader spends a sixth of its reconstruction on copying the
+    // records of sandboxes. On a small host, the functions need that memory. A series of deployments grows
+    // the generation to its limit.
     `--max-semi-space-size=${isSmall && role !== 'data-plane' ? 4 : 32}`,
     // V8's helper threads would otherwise take a small machine's cores from the main thread.
     `--v8-pool-size=${Math.max(1, Math.min(MOST_HELPER_THREADS, availableParallelism() - 1))}`,
-    // The objects of a start live for seconds. V8 would take them for permanent, and allocate them in the old generation.
+    // The objects of a start live for seconds. V8 would take them for permanent, and allocate them in the old
+    // generation.
     '--no-allocation-site-pretenuring',
-    // The reducer returns memory when a process is idle, and discards optimized code with it. The next burst then needs twice the CPU.
+    // The reducer returns memory when a process is idle, and discards optimized code with it. The next burst
+    // then needs twice the CPU.
     ...(isSmall ? [] : ['--no-memory-reducer']),
     // Without it, the buffers of bodies cause a series of full collections.
     ...(role === 'data-plane' && !isSmall && IS_V8_13 ? ['--external-memory-accounted-in-global-limit'] : []),
@@ -38,7 +43,8 @@ export function missingFlags(wanted: readonly string[], given: readonly string[]
 }
 
 /**
- * V8 reads these flags only at its start, and NODE_OPTIONS rejects some. So a process that lacks one starts again, under the same pid.
+ * V8 reads these flags only at its start, and NODE_OPTIONS rejects some. So a process that lacks one starts
+ * again, under the same pid.
  * @param warn is called if that is impossible; the process then continues without the flags
  */
 export function applyRoleFlags(role: Role, warn: (line: string) => void): void {

@@ -1,4 +1,7 @@
-/** Makes a directory durable with all its content. A rename alone may reach the disk half a minute before the files' bytes do. */
+/**
+ * Makes a directory durable with all its content. A rename alone may reach the disk half a minute before the
+ * files' bytes do.
+ */
 import { execFile } from 'node:child_process';
 import { constants, open, readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -25,7 +28,10 @@ export async function syncPath(path: string): Promise<void> {
   await file.sync().finally(() => file.close());
 }
 
-/** Links are stored with their directory. @returns its files and directories; undefined: there are too many */
+/**
+ * Links are stored with their directory.
+ * @returns its files and directories; undefined: there are too many
+ */
 async function listSmallTree(root: string): Promise<string[] | undefined> {
   const files: string[] = [];
   const directories = [root];

@@ -7,8 +7,9 @@ import { join } from 'node:path';
 const IN_MEMORY = new Set([0x01_02_19_94, 0x85_84_58_f6]);
 
 /**
- * For data without a small bound. /tmp is often memory or a small partition, and /var/tmp is meant for such data (file-hierarchy(7)).
- * `TMPDIR` comes first if it names another directory on a disk, as it does on macOS.
+ * For data without a small bound. /tmp is often memory or a small partition, and /var/tmp is meant for such
+ * data (file-hierarchy(7)). `TMPDIR` comes first if it names another directory on a disk, as it does on
+ * macOS.
  */
 export function largeTemporaryDirectory(): string {
   const chosen = tmpdir() === '/tmp' ? [] : [tmpdir()];

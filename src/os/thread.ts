@@ -1,4 +1,6 @@
-/** Starts a module of this package as a small thread: from its bundle, the compiler's output or its source. */
+/**
+ * Starts a module of this package as a small thread: from its bundle, the compiler's output or its source.
+ */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';

@@ -31,7 +31,10 @@ export interface AcmeSession {
   register(): Promise<{ readonly url: string; readonly terms: string }>;
   /** @param replaces the `renewalId` of the previous certificate, or empty @returns the URL of the order */
   place(host: string, replaces: string): Promise<string>;
-  /** Takes the next step of an order, from the state that the authority reports. @param key of the certificate, as PEM */
+  /**
+   * Takes the next step of an order, from the state that the authority reports.
+   * @param key of the certificate, as PEM
+   */
   advance(
     url: string,
     host: string,

@@ -14,7 +14,9 @@ export interface ArtifactStore {
    * @throws BatonError `too-large`, `invalid-argument`, `io`
    */
   put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact>;
-  /** False also after a failed read, until a later one succeeds. `bytesOf` and `list` still have such a file. */
+  /**
+   * False also after a failed read, until a later one succeeds. `bytesOf` and `list` still have such a file.
+   */
   has(digest: Digest): boolean;
   /** 0: it is not there. */
   bytesOf(digest: Digest): number;

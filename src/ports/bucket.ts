@@ -1,4 +1,7 @@
-/** A bucket of an S3 store. Every method is bounded in time, and throws a BatonError that names the cause and the fix. */
+/**
+ * A bucket of an S3 store. Every method is bounded in time, and throws a BatonError that names the cause and
+ * the fix.
+ */
 import type { StoredObject } from '../core/backups/objects.ts';
 import type { BucketPlace } from '../core/model/cluster/upkeep.ts';
 

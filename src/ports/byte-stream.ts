@@ -3,8 +3,8 @@
 export type Trailers = readonly (readonly [name: string, value: string])[];
 
 /**
- * A producer of bytes that runs when asked. Nothing flows before {@link ByteSource.start}; a sink that answers `false`
- * gets nothing more until {@link ByteSource.resume}.
+ * A producer of bytes that runs when asked. Nothing flows before {@link ByteSource.start}; a sink that
+ * answers `false` gets nothing more until {@link ByteSource.resume}.
  */
 export interface ByteSource {
   /** Called once. */

@@ -1,4 +1,6 @@
-/** Compresses the pieces of response bodies, outside the main thread and within a bound for the whole process. */
+/**
+ * Compresses the pieces of response bodies, outside the main thread and within a bound for the whole process.
+ */
 export interface Deflater {
   /** A response that begins now should stay plain. */
   readonly isBusy: boolean;
@@ -6,7 +8,8 @@ export interface Deflater {
   readonly hasQueue: boolean;
   /**
    * Calls `done` once, possibly at once. A body has one piece at a time.
-   * @param done gets DEFLATE blocks (RFC 1951) that end at a byte boundary, none of them final; or undefined, beyond the bound
+   * @param done gets DEFLATE blocks (RFC 1951) that end at a byte boundary, none of them final; or undefined,
+   *   beyond the bound
    */
   deflate(piece: Piece, done: (blocks: Uint8Array | undefined) => void): void;
   crc32(bytes: Uint8Array, previous: number): number;

@@ -1,6 +1,7 @@
 /**
- * A file system, as far as durable state needs one. What is written is not durable before its file is synced, and a name (of a
- * file that was created, renamed or removed) not before its folder is; a crash in between may keep any of it.
+ * A file system, as far as durable state needs one. What is written is not durable before its file is synced,
+ * and a name (of a file that was created, renamed or removed) not before its folder is; a crash in between
+ * may keep any of it.
  */
 export interface OpenFile {
   /** At `position`, or at the end. @throws an error of the system: no space left, a bad disk */
@@ -17,7 +18,10 @@ export interface Files {
   /** Undefined when the file is not there. */
   read(path: string): Buffer | undefined;
   makeFolder(path: string): void;
-  /** append: what is there stays, writes go to its end. create: what was there is gone. overwrite: writes say where they go. */
+  /**
+   * append: what is there stays, writes go to its end. create: what was there is gone. overwrite: writes say
+   * where they go.
+   */
   open(path: string, how: 'append' | 'create' | 'overwrite'): Promise<OpenFile>;
   truncate(path: string, bytes: number): Promise<void>;
   rename(from: string, to: string): Promise<void>;

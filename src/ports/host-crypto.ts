@@ -1,4 +1,7 @@
-/** The cryptography of the table of hosts: the cluster key, and the certificate authority. Texts of keys and certificates are PEM. */
+/**
+ * The cryptography of the table of hosts: the cluster key, and the certificate authority. Texts of keys and
+ * certificates are PEM.
+ */
 
 export interface AuthorityText {
   readonly cert: string;

@@ -4,7 +4,10 @@ import type { ByteSource } from './byte-stream.ts';
 /** Names in lower case, in arrival order; repeated names stay repeated. */
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
-/** `too-large`: its body has exceeded the function's `maxBody`. Listeners do not report that; the data plane's gate does. */
+/**
+ * `too-large`: its body has exceeded the function's `maxBody`. Listeners do not report that; the data plane's
+ * gate does.
+ */
 export type Gone = 'left' | 'stalled' | 'too-large';
 
 export interface InboundRequest {
@@ -19,7 +22,10 @@ export interface InboundRequest {
   /** Undefined when the request has none. Starting it answers an `Expect: 100-continue`. */
   readonly body: ByteSource | undefined;
   readonly contentLength: number | undefined;
-  /** The protocol that the caller asks to change to, such as `websocket`. `body` is then what it sends once the answer is 101. */
+  /**
+   * The protocol that the caller asks to change to, such as `websocket`. `body` is then what it sends once
+   * the answer is 101.
+   */
   readonly upgrade?: string | undefined;
   /** It came over HTTP/2, and the sandbox must be called by that too: its status is in the trailers. */
   readonly isGrpc?: boolean | undefined;
@@ -27,18 +33,21 @@ export interface InboundRequest {
   /** It came over TLS. */
   readonly isEncrypted: boolean;
   /**
-   * Called once if the response cannot be ended any more: the caller `left`, or its body `stalled` or is `too-large`, in which case it may
-   * still be answered.
+   * Called once if the response cannot be ended any more: the caller `left`, or its body `stalled` or is
+   * `too-large`, in which case it may still be answered.
    */
   onGone(handler: (how: Gone) => void): void;
   /** Sends an interim answer, such as 103, before the answer. */
   inform?(status: number, headers: HeaderList): void;
   /**
-   * Sends the head and streams the body; once. The front frames the message: of the framing headers only content-length
-   * is taken from `headers`. A body that fails midway ends in {@link InboundRequest.abort}.
+   * Sends the head and streams the body; once. The front frames the message: of the framing headers only
+   * content-length is taken from `headers`. A body that fails midway ends in {@link InboundRequest.abort}.
    */
   respond(status: number, headers: HeaderList, body: ByteSource | Uint8Array | undefined): void;
-  /** Breaks the connection off: the only honest end for a response whose source failed midway. A WebSocket is closed with 1001. */
+  /**
+   * Breaks the connection off: the only honest end for a response whose source failed midway. A WebSocket is
+   * closed with 1001.
+   */
   abort(): void;
 }
 

@@ -16,7 +16,10 @@ export interface KeySet {
 }
 
 export interface JwtPort {
-  /** Rejects if the issuer does not return a key set in time. Callers see the message of a `BatonError`, so it has no configured address. */
+  /**
+   * Rejects if the issuer does not return a key set in time. Callers see the message of a `BatonError`, so it
+   * has no configured address.
+   */
   fetchKeySet(rule: JwtRule): Promise<KeySet>;
   /** Never rejects. */
   verify(token: string, keySet: KeySet, wallMs: number): Promise<JwtVerdict>;

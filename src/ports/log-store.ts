@@ -31,12 +31,15 @@ export interface StoreIdentity {
   /** The last incarnation this directory was opened under. */
   readonly incarnationMs: number;
   /**
-   * False for a replica that was started on an empty or damaged directory: it votes for nobody until it has rejoined
-   * (docs/internals/adr/0005-raft-lite.md), and then only in terms above `votesAboveTerm`.
+   * False for a replica that was started on an empty or damaged directory: it votes for nobody until it has
+   * rejoined (docs/internals/adr/0005-raft-lite.md), and then only in terms above `votesAboveTerm`.
    */
   readonly voter: boolean;
   readonly votesAboveTerm: number;
-  /** The members before the log's first membership entry, so that an edit of the configuration changes no majority. */
+  /**
+   * The members before the log's first membership entry, so that an edit of the configuration changes no
+   * majority.
+   */
   readonly founders?: readonly Member[];
   /** Identifies the copy from which the epoch was recovered. */
   readonly origin?: number;
@@ -57,24 +60,32 @@ export type OpenedStore =
     }
   /** Nothing here: only an explicit bootstrap or rejoin may create it. */
   | { readonly kind: 'empty' }
-  /** A complete record fails its checksum, or a file that must be there is not: start again as a non-voter. */
+  /**
+   * A complete record fails its checksum, or a file that must be there is not: start again as a non-voter.
+   */
   | { readonly kind: 'damaged'; readonly what: string };
 
 export interface SaveBatch {
   readonly hardState: HardState | undefined;
-  /** Contiguous. When the first index is not beyond the last stored one, everything from it on is replaced. */
+  /**
+   * Contiguous. When the first index is not beyond the last stored one, everything from it on is replaced.
+   */
   readonly entries: readonly StoredEntry[];
   readonly snapshot: StoredSnapshot | undefined;
 }
 
 export interface LogStore {
   open(): Promise<OpenedStore>;
-  /** Creates the directory's files for this identity, replacing what was there only when it was empty or damaged. */
+  /**
+   * Creates the directory's files for this identity, replacing what was there only when it was empty or
+   * damaged.
+   */
   create(identity: StoreIdentity): Promise<void>;
   setIdentity(identity: StoreIdentity): Promise<void>;
   /**
-   * Resolves when everything in the batch is durable; batches become durable in the order of the calls. After a rejection
-   * (BatonError `io`) the store refuses every further call: a handle is not reused after a failed fsync.
+   * Resolves when everything in the batch is durable; batches become durable in the order of the calls. After
+   * a rejection (BatonError `io`) the store refuses every further call: a handle is not reused after a failed
+   * fsync.
    */
   save(batch: SaveBatch): Promise<void>;
   /** Takes a snapshot of applied state and drops entries up to `keepFrom` - 1. */

@@ -18,22 +18,37 @@ export interface SourceMessage {
   /** The first `limits.sourceHeaders`. A name or a value may be any text. */
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly body: Uint8Array;
-  /** An earlier delivery may not have reached this connection: it is the first one here, or the one before it is missing. */
+  /**
+   * An earlier delivery may not have reached this connection: it is the first one here, or the one before it
+   * is missing.
+   */
   readonly followsGap: boolean;
-  /** Asks the source how many messages it has delivered up to `lastSeq` that are neither acknowledged nor left. */
+  /**
+   * Asks the source how many messages it has delivered up to `lastSeq` that are neither acknowledged nor
+   * left.
+   */
   unacknowledged(): Promise<{ readonly count: number; readonly lastSeq: number }>;
   /** Best effort: without it, the message is delivered again after a few seconds. */
   ack(): void;
   /** Postpones that second delivery. */
   extend(): void;
-  /** Whether the stream still has it after {@link ack}. False for a work queue, an interest stream, and one whose state may not be read. */
+  /**
+   * Whether the stream still has it after {@link ack}. False for a work queue, an interest stream, and one
+   * whose state may not be read.
+   */
   outlivesAck(): Promise<boolean>;
-  /** Leaves it unacknowledged, without holding up later messages. It is delivered again after a minute or more. */
+  /**
+   * Leaves it unacknowledged, without holding up later messages. It is delivered again after a minute or
+   * more.
+   */
   leave(): Promise<void>;
 }
 
 export interface SourceReader {
-  /** Asked only if the consumer does not exist. Rejects if none may be created. @param stream undefined: its state may not be read */
+  /**
+   * Asked only if the consumer does not exist. Rejects if none may be created.
+   * @param stream undefined: its state may not be read
+   */
   startIn(stream: SourceStream | undefined): Promise<StreamStart>;
   /** The consumer exists. No message arrives before this resolves. */
   onConsumer(position: StreamPosition | undefined): Promise<void>;

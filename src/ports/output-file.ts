@@ -1,4 +1,7 @@
-/** The output of a worker's sandboxes on its disk. Call the methods that change it one at a time; searches may overlap with them. */
+/**
+ * The output of a worker's sandboxes on its disk. Call the methods that change it one at a time; searches may
+ * overlap with them.
+ */
 import type { DiscardedLines, LogOwner } from '../core/model/messages/query.ts';
 import type { LineBatch } from '../core/worker/line-queues.ts';
 import type { OpenSandbox } from '../core/worker/log-buffer.ts';
@@ -29,15 +32,24 @@ export interface OutputFile {
   readonly batchBytes: number;
   /** Reads the files of earlier incarnations. Call this first. @throws an error of the system */
   load(): Promise<void>;
-  /** Makes room at the cost of the function that uses the most. @throws an error of the system; no line is stored then */
+  /**
+   * Makes room at the cost of the function that uses the most.
+   * @throws an error of the system; no line is stored then
+   */
   append(batch: LineBatch): Promise<void>;
   /** Accounts for lines that never reached the disk. */
   addDiscarded(owner: LogOwner, discarded: DiscardedLines): void;
   /** @throws an error of the system */
   purge(uid: FunctionUid): Promise<void>;
-  /** Deletes lines that are too old, and stores the account of discarded lines. @throws an error of the system */
+  /**
+   * Deletes lines that are too old, and stores the account of discarded lines.
+   * @throws an error of the system
+   */
   tidy(wallMs: number): Promise<void>;
-  /** Never rejects: lines that cannot be read count as discarded. @param isLate whether to end the page early */
+  /**
+   * Never rejects: lines that cannot be read count as discarded.
+   * @param isLate whether to end the page early
+   */
   search(search: LogSearch, isLate: () => boolean): Promise<void>;
   close(): Promise<void>;
 }

@@ -15,13 +15,18 @@ export type QueueProgress =
 /** For a cluster whose hosts change. */
 export interface QueueServers {
   /**
-   * Moves JetStream's membership and the stream's copies one step towards these servers. It keeps no state between calls, settles within
-   * a few seconds, and never rejects. A server that leaves must keep its routes until this is done, unless it is dead.
+   * Moves JetStream's membership and the stream's copies one step towards these servers. It keeps no state
+   * between calls, settles within a few seconds, and never rejects. A server that leaves must keep its routes
+   * until this is done, unless it is dead.
    * @param wanted `server_name` of each
-   * @param givenUp those that are removed if they are down and hold up the others, also with writes that no other server has
+   * @param givenUp those that are removed if they are down and hold up the others, also with writes that no
+   *   other server has
    */
   step(wanted: readonly string[], givenUp: readonly string[]): Promise<QueueProgress>;
-  /** Those of the servers that are down, or behind in JetStream's group or in the stream; all of them if that is unknown. Never rejects. */
+  /**
+   * Those of the servers that are down, or behind in JetStream's group or in the stream; all of them if that
+   * is unknown. Never rejects.
+   */
   lagging(wanted: readonly string[]): Promise<readonly string[]>;
 }
 

@@ -1,11 +1,20 @@
-/** The cryptography of secrets. A `context` is authenticated: bytes that were encrypted in one context do not open in another. */
+/**
+ * The cryptography of secrets. A `context` is authenticated: bytes that were encrypted in one context do not
+ * open in another.
+ */
 import type { DataKey } from '../core/model/functions/secret.ts';
 
-/** A replica's side. A method that takes a data key throws BatonError `not-found` if the key file lacks the key that wraps it. */
+/**
+ * A replica's side. A method that takes a data key throws BatonError `not-found` if the key file lacks the
+ * key that wraps it.
+ */
 export interface SecretCipher {
   /** The path of the key file, for messages. */
   readonly keyFile: string;
-  /** The ids of the keys in the key file as it is now, newest first. @throws BatonError if the file is unreadable or malformed */
+  /**
+   * The ids of the keys in the key file as it is now, newest first.
+   * @throws BatonError if the file is unreadable or malformed
+   */
   keyIds(): readonly string[];
   /** @param by the id of a key in the key file */
   newDataKey(by: string): DataKey;

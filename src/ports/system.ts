@@ -9,7 +9,9 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds with a fraction, from an arbitrary origin. */
   now(): number;
-  /** Milliseconds since the Unix epoch. The roles get the cluster's time here (core/clock/cluster-time.ts). */
+  /**
+   * Milliseconds since the Unix epoch. The roles get the cluster's time here (core/clock/cluster-time.ts).
+   */
   wall(): number;
   after(delayMs: number, run: () => void): Timer;
   /** Runs soon, after the current turn and before timers: for coalescing what one turn produced. */

@@ -9,7 +9,8 @@ export interface TableFile {
   /** Undefined when there is none. @throws BatonError `io` */
   load(): Promise<StoredTables | undefined>;
   /**
-   * Replaces the content as a whole: a reader sees the old or the new. Each piece is taken when the one before it is written.
+   * Replaces the content as a whole: a reader sees the old or the new. Each piece is taken when the one
+   * before it is written.
    * @param ageMs how old the content is already
    * @throws BatonError `io`
    */

@@ -1,7 +1,7 @@
 /**
- * Node drops the link from a signal to a Request that follows it when that Request is collected, even if its own signal is listened to, or was
- * handed to fetch() (https://github.com/nodejs/undici/issues/3644); a clone loses it at once (…/4068). Here each Request that follows a
- * caller's signal lives as long as the call.
+ * Node drops the link from a signal to a Request that follows it when that Request is collected, even if its
+ * own signal is listened to, or was handed to fetch() (https://github.com/nodejs/undici/issues/3644); a clone
+ * loses it at once (…/4068). Here each Request that follows a caller's signal lives as long as the call.
  */
 import type { ServerResponse } from 'node:http';
 
@@ -28,7 +28,10 @@ function join(request: Request, followed: AbortSignal | null | undefined): Reque
   return request;
 }
 
-/** For requests that the function makes of the caller's. @returns the constructor to use in place of Node's */
+/**
+ * For requests that the function makes of the caller's.
+ * @returns the constructor to use in place of Node's
+ */
 export function keepRequests(Request: typeof globalThis.Request): typeof globalThis.Request {
   const { clone } = Request.prototype;
   const cloneAndJoin = function (this: Request): Request {

@@ -1,6 +1,6 @@
 /**
- * `new Response(fetched.body, fetched)` copies the content-encoding of a body that fetch() has decoded. Nothing but the bytes tells such a
- * body from one that the function has compressed.
+ * `new Response(fetched.body, fetched)` copies the content-encoding of a body that fetch() has decoded.
+ * Nothing but the bytes tells such a body from one that the function has compressed.
  */
 import { isUtf8 } from 'node:buffer';
 import type * as Zlib from 'node:zlib';

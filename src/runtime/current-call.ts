@@ -1,8 +1,9 @@
 /**
  * Tracks the request on whose behalf code runs, to put its call id on output and on calls to other functions.
  *
- * A callback inherits the request that created its connection, timer or loop, although later requests may use these too. So a request
- * that has ended, or whose connection calls back, counts as known only while no other request can have been the cause.
+ * A callback inherits the request that created its connection, timer or loop, although later requests may use
+ * these too. So a request that has ended, or whose connection calls back, counts as known only while no other
+ * request can have been the cause.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
@@ -85,7 +86,10 @@ export function currentCallLabel(): string | undefined {
   return TRACEPARENT.test(traceparent) ? `${id} ${traceparent}` : id;
 }
 
-/** The events of a connection get a copy of the request that opens it, which is known only until another request runs. */
+/**
+ * The events of a connection get a copy of the request that opens it, which is known only until another
+ * request runs.
+ */
 function trackConnections(): void {
   // oxlint-disable-next-line typescript/unbound-method
   const { connect } = Socket.prototype;
@@ -114,14 +118,18 @@ export function bindEvents(emitter: EventEmitter): void {
   emitter.emit = boundToCall(emitter.emit.bind(emitter));
 }
 
-/** On Node 20, tracking slows every promise. This turns it off until the next request, so that the module loads without it. */
+/**
+ * On Node 20, tracking slows every promise. This turns it off until the next request, so that the module
+ * loads without it.
+ */
 export function pauseTracking(): void {
   if (!isServing) calls.disable();
 }
 
 /**
- * Adds an id that begins with the current one, and the trace, to each `fetch` of `BATON_URL`, or of the origin of the current request. The channel fires for each hop, so
- * a redirect to another host receives neither. Call this after the module has loaded: headers of its own instrumentation then come first.
+ * Adds an id that begins with the current one, and the trace, to each `fetch` of `BATON_URL`, or of the
+ * origin of the current request. The channel fires for each hop, so a redirect to another host receives
+ * neither. Call this after the module has loaded: headers of its own instrumentation then come first.
  */
 export function propagateCalls(batonUrl: string | undefined): void {
   isServing = true;

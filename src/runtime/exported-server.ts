@@ -17,7 +17,8 @@ export function findServer(module: Readonly<Record<string, unknown>>): Server | 
 /** Call before `own` listens. */
 export function forwardEvents(own: DrainingServer, exported: Server): void {
   const { http } = own;
-  // Under a concurrency limit `own` handles clientError: Fastify's listener would free a slot whose handler still runs.
+  // Under a concurrency limit `own` handles clientError: Fastify's listener would free a slot whose handler
+  // still runs.
   const isForwarded = (name: string): boolean =>
     exported.listenerCount(name) > 0 && http.listenerCount(name) === 0;
   for (const event of OVERRIDES.filter(isForwarded))

@@ -1,6 +1,6 @@
 /**
- * `new Response(body, fetched)` copies headers that describe the fetched body. Whether that is the body, or a function has changed it on its way,
- * only the stream itself tells.
+ * `new Response(body, fetched)` copies headers that describe the fetched body. Whether that is the body, or a
+ * function has changed it on its way, only the stream itself tells.
  */
 const fetched = new WeakSet<ReadableStream>();
 

@@ -1,4 +1,7 @@
-/** Output of sandboxes, cut into lines. The last lines are kept to explain why a sandbox ended. Both are bounded in bytes. */
+/**
+ * Output of sandboxes, cut into lines. The last lines are kept to explain why a sandbox ended. Both are
+ * bounded in bytes.
+ */
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
 import { limits } from '../lib/limits.ts';
@@ -17,12 +20,18 @@ export function eachLine(
   );
 }
 
-/** In the output of a shim, what stands between them belongs to stderr: one pipe for both keeps the order of lines. */
+/**
+ * In the output of a shim, what stands between them belongs to stderr: one pipe for both keeps the order of
+ * lines.
+ */
 export const STDERR_BEGINS = '\x0e';
 export const STDERR_ENDS = '\x0f';
 // oxlint-disable-next-line no-control-regex
 const MARKS = /([\x0e\x0f])/;
-/** A line of a shim may have a call id, and a `traceparent` after a space, between two of these: at its start, unless a child process has left a line open. */
+/**
+ * A line of a shim may have a call id, and a `traceparent` after a space, between two of these: at its start,
+ * unless a child process has left a line open.
+ */
 export const CALL_MARK = '\x10';
 // oxlint-disable-next-line no-control-regex
 const MARKED_CALL = /\x10([\w.:-]{1,128})(?: ([\da-f-]{55}))?\x10/;
@@ -55,7 +64,10 @@ export function eachLineOfShim(
   });
 }
 
-/** One chunk per sandbox is read in a turn of the event loop, so that one that writes a lot delays only itself. */
+/**
+ * One chunk per sandbox is read in a turn of the event loop, so that one that writes a lot delays only
+ * itself.
+ */
 function eachText(stream: Readable, onText: (text: string) => void, onEnd: () => void): void {
   const decoder = new StringDecoder('utf8');
   stream.on('data', (chunk: Buffer) => {
@@ -73,7 +85,10 @@ function eachText(stream: Readable, onText: (text: string) => void, onEnd: () =>
 /** @param mark a match of `MARKED_CALL` */
 type OnLine = (text: string, mark: RegExpExecArray | undefined) => void;
 
-/** Ends a piece of a line that goes on, and begins the next one. It is part of the text, so every reader and export shows it. */
+/**
+ * Ends a piece of a line that goes on, and begins the next one. It is part of the text, so every reader and
+ * export shows it.
+ */
 export const SPLIT_MARK = '[…]';
 const SPLIT_MARK_BYTES = Buffer.byteLength(SPLIT_MARK);
 

@@ -1,4 +1,7 @@
-/** Applications for Node's own requests, which modules export without listening: Express, Koa, Fastify, a `http.Server`. */
+/**
+ * Applications for Node's own requests, which modules export without listening: Express, Koa, Fastify, a
+ * `http.Server`.
+ */
 import { Server, type RequestListener } from 'node:http';
 import { defaultOf } from './web-handler.ts';
 

@@ -1,4 +1,7 @@
-/** Node's own `Request`, `Response` and `Headers`, with the runtime's two corrections. They are loaded at the first call. */
+/**
+ * Node's own `Request`, `Response` and `Headers`, with the runtime's two corrections. They are loaded at the
+ * first call.
+ */
 import { keepRequests } from './caller-signal.ts';
 import { noteFetchedBodies } from './fetched-bodies.ts';
 import { undici } from './undici.ts';

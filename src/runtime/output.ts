@@ -5,7 +5,10 @@ import { CALL_MARK, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
 type Done = (error?: Error | null) => void;
 type Write = (chunk: string | Uint8Array, encoding?: BufferEncoding | Done, done?: Done) => boolean;
 
-/** Each line begins with the id of its call. stderr goes out by stdout, between marks: two pipes would lose the order of their lines. */
+/**
+ * Each line begins with the id of its call. stderr goes out by stdout, between marks: two pipes would lose
+ * the order of their lines.
+ */
 export function markOutput(): void {
   const write = process.stdout.write.bind(process.stdout) as Write;
   process.stdout.write = marking(write, '', '');

@@ -1,6 +1,7 @@
 /**
- * Between a worker and a template, JavaScript or Python: JSON lines over the channel of protocol.ts. The template runs the function's code,
- * so its lines are not trusted: none, however malformed, may harm the worker.
+ * Between a worker and a template, JavaScript or Python: JSON lines over the channel of protocol.ts. The
+ * template runs the function's code, so its lines are not trusted: none, however malformed, may harm the
+ * worker.
  */
 export type ToTemplate =
   | { readonly kind: 'fork' }
@@ -15,7 +16,10 @@ export interface Loaded {
   /** The descriptors that belong to the runtime, and that a clone replaces. */
   readonly ownFiles: readonly number[];
   readonly ownThreads: number;
-  /** The packages, and the function's own files, that have drawn random values and do not draw them again in a clone. */
+  /**
+   * The packages, and the function's own files, that have drawn random values and do not draw them again in a
+   * clone.
+   */
   readonly drawers: readonly string[];
 }
 
@@ -23,7 +27,9 @@ export interface Loaded {
 export interface Forked {
   readonly kind: 'forked';
   readonly pid: number;
-  /** The clone's descriptors of four pipes: its stdout, its stderr, the worker's commands, and its replies. */
+  /**
+   * The clone's descriptors of four pipes: its stdout, its stderr, the worker's commands, and its replies.
+   */
   readonly pipes: readonly number[];
 }
 
@@ -36,10 +42,16 @@ export type FromTemplate =
   /** From the shell around the template, which keeps the jail alive for the clones. */
   | { readonly kind: 'exited' };
 
-/** A descriptor of the template that each clone opens again, so that they share no file, no position and no log. */
+/**
+ * A descriptor of the template that each clone opens again, so that they share no file, no position and no
+ * log.
+ */
 export interface Reopened {
   readonly fd: number;
-  /** The clone's descriptor of the file: its stdout or stderr, or `fd` itself for a deleted file. Undefined: the file's path in its root. */
+  /**
+   * The clone's descriptor of the file: its stdout or stderr, or `fd` itself for a deleted file. Undefined:
+   * the file's path in its root.
+   */
   readonly from?: number;
   /** Of open(2). */
   readonly flags: number;
@@ -60,7 +72,8 @@ export interface BeginClone {
 export const NODE_FLAGS: readonly string[] = [
   // A fork loses all other threads.
   '--single-threaded',
-  // Node 20 still signals its pool at each major collection. With more than one lost waiter, glibc's condition variable blocks after a few.
+  // Node 20 still signals its pool at each major collection. With more than one lost waiter, glibc's
+  // condition variable blocks after a few.
   '--v8-pool-size=1',
   // Its collections would be overdue in each clone, and copy the whole heap.
   '--no-memory-reducer',

@@ -1,8 +1,9 @@
 /**
- * Between a worker and the shim inside a JavaScript sandbox: JSON lines over a pipe of its own (file descriptor 3).
+ * Between a worker and the shim inside a JavaScript sandbox: JSON lines over a pipe of its own (file
+ * descriptor 3).
  *
- *   SP1  a function can write to that pipe too, so its content is not trusted: no line, however malformed, may
- *        harm the worker. (Node's own IPC channel throws in the parent at a line that is not JSON.)
+ *   SP1  a function can write to that pipe too, so its content is not trusted: no line, however malformed,
+ *        may harm the worker. (Node's own IPC channel throws in the parent at a line that is not JSON.)
  */
 import type { BeginClone } from './protocol-clones.ts';
 
@@ -17,19 +18,28 @@ export interface StartModule {
   readonly env: Readonly<Record<string, string>>;
   /** The paths of its secret files. */
   readonly secretFiles: readonly string[];
-  /** The function has a concurrency limit: a slot is free only when its handler is done, even if the caller has left. */
+  /**
+   * The function has a concurrency limit: a slot is free only when its handler is done, even if the caller
+   * has left.
+   */
   readonly isLimited: boolean;
   readonly function: string;
   readonly sandbox: string;
   readonly generation: number;
-  /** The path of koffi's addon: the shim becomes a template (protocol-clones.ts), and listens only for its warm-up. */
+  /**
+   * The path of koffi's addon: the shim becomes a template (protocol-clones.ts), and listens only for its
+   * warm-up.
+   */
   readonly addon?: string;
   readonly compileCache?: CompileCacheFiles | undefined;
 }
 
 /** For compile-cache.ts. */
 export interface CompileCacheFiles {
-  /** The worker writes this file before the load if it has a cache. Otherwise the shim writes it, before `ready`. */
+  /**
+   * The worker writes this file before the load if it has a cache. Otherwise the shim writes it, before
+   * `ready`.
+   */
   readonly packed: string;
   /** Node's files are here during the load. */
   readonly directory: string;
@@ -79,7 +89,10 @@ export const CHANNEL = 3;
 /** With this variable the shim skips its warm-up. Functions do not see it. */
 export const NO_WARM_UP = 'BATON_NO_WARM_UP';
 
-/** These variables name the file of compiled code that shim-loader.ts reads at its boot, or writes at its exit. Functions do not see them. */
+/**
+ * These variables name the file of compiled code that shim-loader.ts reads at its boot, or writes at its
+ * exit. Functions do not see them.
+ */
 export const READ_CODE = 'BATON_READ_CODE';
 export const WRITE_CODE = 'BATON_WRITE_CODE';
 

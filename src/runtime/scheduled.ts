@@ -1,4 +1,7 @@
-/** The `scheduled` method of a Cloudflare Worker: https://developers.cloudflare.com/workers/runtime-apis/handlers/scheduled/ */
+/**
+ * The `scheduled` method of a Cloudflare Worker:
+ * https://developers.cloudflare.com/workers/runtime-apis/handlers/scheduled/
+ */
 import type { Context, Env, ScheduledController } from '../../function.d.ts';
 import { SCHEDULED_PATH } from '../lib/formats.ts';
 import { logError } from './log-error.ts';

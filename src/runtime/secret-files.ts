@@ -1,4 +1,7 @@
-/** Some secret files are private to the sandbox's user, so a function that drops its privileges must take them along. */
+/**
+ * Some secret files are private to the sandbox's user, so a function that drops its privileges must take them
+ * along.
+ */
 import { chownSync, statSync } from 'node:fs';
 
 function isPrivate(file: string): boolean {
@@ -6,7 +9,9 @@ function isPrivate(file: string): boolean {
   return stat !== undefined && (stat.mode & 0o004) === 0;
 }
 
-/** Makes `process.setuid` and `process.seteuid` give the private ones of these files to the new user first. */
+/**
+ * Makes `process.setuid` and `process.seteuid` give the private ones of these files to the new user first.
+ */
 export function keepSecretFiles(files: readonly string[]): void {
   const { geteuid, seteuid, setuid } = process;
   if (files.length === 0 || !geteuid || !seteuid || !setuid) return;

@@ -1,6 +1,6 @@
 /**
- * The entry of a built JavaScript sandbox, `shim.cjs`. It runs the bundle of shim.ts, with the compiled code that the worker
- * has prepared (../sandbox/process/javascript/shim-code.ts).
+ * The entry of a built JavaScript sandbox, `shim.cjs`. It runs the bundle of shim.ts, with the compiled code
+ * that the worker has prepared (../sandbox/process/javascript/shim-code.ts).
  */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { Script } from 'node:vm';

@@ -1,9 +1,11 @@
 /**
- * Node's own copy of undici: its `fetch` client, with `Request`, `Response` and `Headers`. Loading it takes a third of a sandbox's boot.
+ * Node's own copy of undici: its `fetch` client, with `Request`, `Response` and `Headers`. Loading it takes a
+ * third of a sandbox's boot.
  *
- * Node 22 and later load it when one of these globals is read, even as a descriptor. A program that replaces them can therefore reach
- * Node's classes later only through the internal module, for which the worker passes `--expose-internals`. Without that module the
- * globals are read at the first call (docs/internals/adr/0057-deferred-requests-and-responses.md).
+ * Node 22 and later load it when one of these globals is read, even as a descriptor. A program that replaces
+ * them can therefore reach Node's classes later only through the internal module, for which the worker passes
+ * `--expose-internals`. Without that module the globals are read at the first call
+ * (docs/internals/adr/0057-deferred-requests-and-responses.md).
  */
 import { Blob, File } from 'node:buffer';
 import Module, { isBuiltin, syncBuiltinESMExports } from 'node:module';
@@ -12,7 +14,10 @@ import { builtin } from './builtin.ts';
 import { EXPOSE_INTERNALS } from './protocol.ts';
 
 const UNDICI = 'internal/deps/undici/undici';
-/** undici's copies share their dispatcher under these keys (lib/global.js). The first copy that loads creates it. */
+/**
+ * undici's copies share their dispatcher under these keys (lib/global.js). The first copy that loads creates
+ * it.
+ */
 const DISPATCHERS = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`));
 
 export type Undici = Pick<typeof globalThis, 'FormData' | 'Headers' | 'Request' | 'Response'>;
@@ -29,7 +34,10 @@ export function undici(): Undici {
   return loaded;
 }
 
-/** undici keeps the global classes that it finds when it loads. By then a function may have replaced them with polyfills. */
+/**
+ * undici keeps the global classes that it finds when it loads. By then a function may have replaced them with
+ * polyfills.
+ */
 function loadInternal(): Undici {
   const { ReadableStream } = webStreams();
   const replaced = Object.entries({ Blob, File, ReadableStream })
@@ -43,7 +51,10 @@ function loadInternal(): Undici {
   }
 }
 
-/** Call this before the globals are replaced. Node's copy still loads before any that a function brings, so `fetch` keeps its own dispatcher. */
+/**
+ * Call this before the globals are replaced. Node's copy still loads before any that a function brings, so
+ * `fetch` keeps its own dispatcher.
+ */
 export function loadUndiciOnDemand(): void {
   if (!isBuiltin(UNDICI) || DISPATCHERS.some((key) => key in globalThis)) return void undici();
   const load = (): void => {
@@ -65,7 +76,10 @@ export function loadUndiciOnDemand(): void {
     });
 }
 
-/** Functions pass `execArgv` on to their threads and child processes, and some libraries load all of `builtinModules`. */
+/**
+ * Functions pass `execArgv` on to their threads and child processes, and some libraries load all of
+ * `builtinModules`.
+ */
 export function hideInternals(): void {
   process.execArgv = process.execArgv.filter((flag) => flag !== EXPOSE_INTERNALS);
   const builtinModules = Object.freeze(Module.builtinModules.filter((id) => !id.startsWith('internal/')));

@@ -1,6 +1,7 @@
 /**
- * Runs once in every stem cell of the pool, ahead of its start: otherwise the first request would take longer, for parts of
- * Node that are loaded and compiled at their first use (the server, its parser, the loader of modules).
+ * Runs once in every stem cell of the pool, ahead of its start: otherwise the first request would take
+ * longer, for parts of Node that are loaded and compiled at their first use (the server, its parser, the
+ * loader of modules).
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -67,7 +68,10 @@ export async function warmUp(): Promise<boolean> {
 const REHEARSALS = 15;
 const LAST_REQUEST = 'GET / HTTP/1.1\r\nhost: warm\r\nconnection: close\r\n\r\n';
 
-/** For a template: listens, serves and drains on a real socket, as each clone will. The function's own code is never called. */
+/**
+ * For a template: listens, serves and drains on a real socket, as each clone will. The function's own code is
+ * never called.
+ */
 export async function rehearse(
   { listen, isLimited }: StartModule,
   listeners: readonly RequestListener[],

@@ -1,4 +1,7 @@
-/** The classes of the responses that the runtime creates and sends. A function may replace the globals with polyfills. */
+/**
+ * The classes of the responses that the runtime creates and sends. A function may replace the globals with
+ * polyfills.
+ */
 export type WebClasses = Pick<typeof globalThis, 'Headers' | 'Request' | 'Response'>;
 
 let chosen: WebClasses | undefined;

@@ -1,6 +1,6 @@
 /**
- * Decides when a worker compares unpacked code with its checksums. Most sandboxes fail for their own reasons, and again and again, so the
- * checks of one artifact or image are spaced out.
+ * Decides when a worker compares unpacked code with its checksums. Most sandboxes fail for their own reasons,
+ * and again and again, so the checks of one artifact or image are spaced out.
  */
 import type { Digest } from '../lib/ids.ts';
 import { within } from '../lib/waiting.ts';
@@ -28,7 +28,10 @@ export class DamageChecks {
     this.#clock = clock;
   }
 
-  /** Does nothing while a check runs, or during the pause after it. @param check resolves with true for damage, and never rejects */
+  /**
+   * Does nothing while a check runs, or during the pause after it.
+   * @param check resolves with true for damage, and never rejects
+   */
   begin(digest: Digest, check: () => Promise<boolean>): void {
     const beganMs = this.#clock.now();
     const checks = this.#checks.get(digest) ?? { running: undefined, nextMs: beganMs, findings: 0 };

@@ -1,10 +1,16 @@
-/** Finds the lower layers of a jail's overlay. Revisions share those with packages (artifacts/package-layers.ts) and the bases of images. */
+/**
+ * Finds the lower layers of a jail's overlay. Revisions share those with packages
+ * (artifacts/package-layers.ts) and the bases of images.
+ */
 import { existsSync, lstatSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path';
 
 /** The image's root, in the directory of an unpacked image or of a base. */
 export const ROOTFS = 'rootfs';
-/** A JSON list of the layers below a root, as relative paths from it. It is beside an image's root, or in an artifact's index. */
+/**
+ * A JSON list of the layers below a root, as relative paths from it. It is beside an image's root, or in an
+ * artifact's index.
+ */
 export const BELOW = 'below.json';
 /** As in path_resolution(7). */
 export const MAX_LINKS = 40;
@@ -21,7 +27,8 @@ export function layersOf(root: string): readonly string[] {
 }
 
 /**
- * Finds a file as a sandbox of the artifact does. The tree has all directories and symbolic links, and its layers have only files.
+ * Finds a file as a sandbox of the artifact does. The tree has all directories and symbolic links, and its
+ * layers have only files.
  * @param name absolute, or relative to the tree. @returns its path on the host; undefined: it does not exist
  */
 export function findInArtifact(tree: string, name: string): string | undefined {

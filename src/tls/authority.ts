@@ -35,8 +35,8 @@ const newKeys = (): Promise<webcrypto.CryptoKeyPair> =>
   webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 
 /**
- * It begins a day earlier, for hosts whose clocks are behind. A short one begins only one lifetime earlier: its last quarter, in which
- * `endsSoon` holds, then starts after its renewal.
+ * It begins a day earlier, for hosts whose clocks are behind. A short one begins only one lifetime earlier:
+ * its last quarter, in which `endsSoon` holds, then starts after its renewal.
  */
 function dates({ fromMs, lifetimeMs }: Validity): { readonly notBefore: Date; readonly notAfter: Date } {
   return {
@@ -55,7 +55,10 @@ function signingKeyOf({ key }: Pick<Issued, 'key'>): Promise<webcrypto.CryptoKey
   return webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']);
 }
 
-/** Without a path length: Go counts a cross-certificate against it, although RFC 5280 (section 4.2.1.9) exempts self-issued ones. */
+/**
+ * Without a path length: Go counts a cross-certificate against it, although RFC 5280 (section 4.2.1.9)
+ * exempts self-issued ones.
+ */
 async function authorityExtensions(key: webcrypto.CryptoKey | x509.PublicKey): Promise<x509.Extension[]> {
   return [
     new x509.BasicConstraintsExtension(true, undefined, true),
@@ -81,8 +84,9 @@ export function newAuthority(name: string, fromMs: number = Date.now()): Promise
 }
 
 /**
- * A new authority, and a cross-certificate by which clients that trust only `old` accept it. Both have the old name, so the
- * cross-certificate is self-issued and passes a path length of 0, which authorities of earlier releases have.
+ * A new authority, and a cross-certificate by which clients that trust only `old` accept it. Both have the
+ * old name, so the cross-certificate is self-issued and passes a path length of 0, which authorities of
+ * earlier releases have.
  */
 export async function successorOf(old: Issued, fromMs: number): Promise<Issued & { readonly cross: string }> {
   const issuer = new x509.X509Certificate(old.cert);

@@ -1,4 +1,7 @@
-/** Reads a server's certificate and key from PEM text as people have it: in one file or two, in any order, with other text in between. */
+/**
+ * Reads a server's certificate and key from PEM text as people have it: in one file or two, in any order,
+ * with other text in between.
+ */
 import { createHash, createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { BatonError, explain } from '../lib/errors.ts';

@@ -3,7 +3,10 @@ import { createHash, type KeyObject, type X509Certificate } from 'node:crypto';
 
 const NAME_CHARACTERS = 80;
 
-/** The first attribute of this type in a subject or an issuer, which Node gives one to a line; it gives no text if there is none. */
+/**
+ * The first attribute of this type in a subject or an issuer, which Node gives one to a line; it gives no
+ * text if there is none.
+ */
 function attribute(name: string | undefined, type: 'CN' | 'OU' | 'O'): string | undefined {
   return new RegExp(`^${type}=(.*)$`, 'm').exec(name ?? '')?.[1];
 }

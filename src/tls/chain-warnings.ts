@@ -1,4 +1,7 @@
-/** Faults of an uploaded chain for which some clients reject it. They are no errors: clients of a private authority may have the rest. */
+/**
+ * Faults of an uploaded chain for which some clients reject it. They are no errors: clients of a private
+ * authority may have the rest.
+ */
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { dateProblem } from './certificate.ts';

@@ -1,7 +1,10 @@
 /** The cipher suites of baton's servers. */
 import { DEFAULT_CIPHERS } from 'node:tls';
 
-/** Every peer of TLS 1.3 has it (RFC 8446, section 9.1). Node prefers AES-256, which costs a large response a sixth more CPU. */
+/**
+ * Every peer of TLS 1.3 has it (RFC 8446, section 9.1). Node prefers AES-256, which costs a large response a
+ * sixth more CPU.
+ */
 const PREFERRED = 'TLS_AES_128_GCM_SHA256';
 
 const hasOwnList = /--tls[-_]cipher[-_]list/.test([...process.execArgv, process.env['NODE_OPTIONS']].join());

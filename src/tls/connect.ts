@@ -1,8 +1,9 @@
 /**
  * TCP connections to hosts whose name may have several addresses, some of them dead.
  *
- * Node tries the next address by replacing a socket's handle. If TLS already lies on that socket, the process dies of SIGSEGV. So the
- * address is chosen first, with sockets that carry nothing, and the real socket only ever connects to that address.
+ * Node tries the next address by replacing a socket's handle. If TLS already lies on that socket, the process
+ * dies of SIGSEGV. So the address is chosen first, with sockets that carry nothing, and the real socket only
+ * ever connects to that address.
  */
 import type { LookupAddress } from 'node:dns';
 import { connect, type LookupFunction, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -11,9 +12,14 @@ import { hostNames } from '../os/host-names.ts';
 
 /** The head start of an address before the next one is tried beside it (RFC 8305, section 5). */
 const HEAD_START_MS = 200;
-/** All addresses are tried within this time, which is well below the shortest timeout of a connection, 1 s. */
+/**
+ * All addresses are tried within this time, which is well below the shortest timeout of a connection, 1 s.
+ */
 const ALL_TRIED_MS = 400;
-/** Once an address has refused, the silent ones get this long. The host is up then, and callers react sooner to a refusal than to silence. */
+/**
+ * Once an address has refused, the silent ones get this long. The host is up then, and callers react sooner
+ * to a refusal than to silence.
+ */
 const AFTER_REFUSAL_MS = 1_500;
 /** For this long, further connections use a chosen address without a trial. */
 const CACHED_MS = 5_000;
@@ -48,7 +54,10 @@ export function connectTo(options: TcpNetConnectOpts & HostPort): Socket {
 /** False if Node may still replace the socket's handle. */
 export const canCarryTls = (socket: Socket): boolean => !socket.connecting || withOneAddress.has(socket);
 
-/** The name's only address, or the first one that accepts a connection at the port. Rejects with the error of a lookup or a connection. */
+/**
+ * The name's only address, or the first one that accepts a connection at the port. Rejects with the error of
+ * a lookup or a connection.
+ */
 export async function workingAddress(
   { host, port, lookup = hostNames.lookup }: HostPort & { readonly lookup?: LookupFunction | undefined },
   signal: AbortSignal,
@@ -77,7 +86,10 @@ function expire({ host, port }: HostPort): void {
   if (last !== undefined) chosen.set(key, { address: last.address, untilMs: 0 });
 }
 
-/** An attempt goes on when the next one begins, so an address that is only far away still wins against a dead one. */
+/**
+ * An attempt goes on when the next one begins, so an address that is only far away still wins against a dead
+ * one.
+ */
 function firstToAccept(
   addresses: readonly LookupAddress[],
   port: number,

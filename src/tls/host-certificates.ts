@@ -1,4 +1,6 @@
-/** Signs the certificates of one host's processes. Replicas use it, and so does the agent of a replica host. */
+/**
+ * Signs the certificates of one host's processes. Replicas use it, and so does the agent of a replica host.
+ */
 import { X509Certificate } from 'node:crypto';
 import { DEFAULT_DOMAIN } from '../lib/host-port.ts';
 import type { CertifiedHost, HostCertificates, HostIssuer } from '../ports/host-crypto.ts';

@@ -1,10 +1,13 @@
 /**
- * A certificate of the cluster's authority with its key: what a process or an operator shows on both ends of connections.
+ * A certificate of the cluster's authority with its key: what a process or an operator shows on both ends of
+ * connections.
  *
  *   TL1  only the authorities of its own file are trusted, not the system's;
  *   TL2  a client sends nothing to a server whose certificate is not valid for the host that it called;
- *   TL3  a server completes every handshake, so that it can tell a client why it is refused. It must ask `refusalOf` before it serves;
- *   TL4  a client's certificate is checked once, in the handshake. The connection outlives the certificate, but not its key's line in `tls.peers`.
+ *   TL3  a server completes every handshake, so that it can tell a client why it is refused. It must ask
+ *        `refusalOf` before it serves;
+ *   TL4  a client's certificate is checked once, in the handshake. The connection outlives the certificate,
+ *        but not its key's line in `tls.peers`.
  */
 import { constants, createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -40,7 +43,10 @@ import {
 import { Peers } from './peers.ts';
 import { beginTls, explaining, verifying, type ClientTls } from './trust.ts';
 
-/** A server completes every handshake, so that it can tell a client why it is refused. It must call `refusalOf` before it serves (TL3). */
+/**
+ * A server completes every handshake, so that it can tell a client why it is refused. It must call
+ * `refusalOf` before it serves (TL3).
+ */
 export const SERVER_OPTIONS: TlsOptions = {
   requestCert: true,
   rejectUnauthorized: false,
@@ -111,7 +117,10 @@ export class Identity implements ClientTls {
     return this.#loaded.chain;
   }
 
-  /** The authorities, as PEM. Only certificates: clients receive this text, and the file may also hold a private key. */
+  /**
+   * The authorities, as PEM. Only certificates: clients receive this text, and the file may also hold a
+   * private key.
+   */
   get authorities(): string {
     return this.#loaded.authorities;
   }
@@ -136,7 +145,10 @@ export class Identity implements ClientTls {
     return server;
   }
 
-  /** Without tickets no session is resumed: a resumed one would bring back a certificate that has been renewed since. */
+  /**
+   * Without tickets no session is resumed: a resumed one would bring back a certificate that has been renewed
+   * since.
+   */
   #present(server: Server): void {
     server.setSecureContext({
       ...this.#loaded.pem,
@@ -165,7 +177,10 @@ export class Identity implements ClientTls {
     return problem;
   }
 
-  /** True for a client without a certificate, and for one with `OU=client` that is not accepted. A process is never anonymous. */
+  /**
+   * True for a client without a certificate, and for one with `OU=client` that is not accepted. A process is
+   * never anonymous.
+   */
   isAnonymous(socket: TLSSocket): boolean {
     const { certificate, problem } = this.#clients.get(socket) ?? NO_CERTIFICATE;
     return problem !== undefined && (certificate === undefined || isOfClient(certificate));
@@ -176,7 +191,10 @@ export class Identity implements ClientTls {
     return checkServerIdentity(host, certificate);
   }
 
-  /** The options of a connection that sends nothing before the server's certificate is verified for this host (TL2). */
+  /**
+   * The options of a connection that sends nothing before the server's certificate is verified for this host
+   * (TL2).
+   */
   clientOptions(host: string): ConnectionOptions {
     return verifying(this.context, host);
   }
@@ -200,8 +218,9 @@ const isOfClient = (certificate: X509Certificate): boolean =>
   roleProblem(certificate, 'client') === undefined;
 
 /**
- * The certificates from the holder's to an authority's. A file may have more, such as a cross-certificate for clients that know only the
- * previous authority; their dates do not matter here. Undefined: no authority has signed any.
+ * The certificates from the holder's to an authority's. A file may have more, such as a cross-certificate for
+ * clients that know only the previous authority; their dates do not matter here. Undefined: no authority has
+ * signed any.
  */
 function chainOf(
   own: readonly X509Certificate[],

@@ -29,7 +29,10 @@ export class Peers {
   /** Open connections by key. */
   readonly #sockets = new Map<string, Set<Socket>>();
   #keys: Set<string>;
-  /** The keys of a text that has been read only once. It may be half written, so its removals wait for the next poll. */
+  /**
+   * The keys of a text that has been read only once. It may be half written, so its removals wait for the
+   * next poll.
+   */
   #pending: Set<string> | undefined;
   #logged = '';
 

@@ -1,18 +1,22 @@
 /**
- * Identifies a server by its role instead of its name. A server has more addresses than its certificate can list: public and private ones,
- * those of NAT, and tunnels. Only an authority that baton created counts, since it signs for one cluster and sets the role itself.
+ * Identifies a server by its role instead of its name. A server has more addresses than its certificate can
+ * list: public and private ones, those of NAT, and tunnels. Only an authority that baton created counts,
+ * since it signs for one cluster and sets the role itself.
  */
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, PeerCertificate } from 'node:tls';
 import { isBatonAuthority, roleOf } from './certificate.ts';
 import { certificatesIn } from './files.ts';
 
-/** A certificate, and one cross-certificate for each replacement of the authority that the client has missed. */
+/**
+ * A certificate, and one cross-certificate for each replacement of the authority that the client has missed.
+ */
 const MAX_CHAIN = 16;
 
 /**
  * @param authorities PEM: those that the client has pinned
- * @returns the role in a server's certificate that TLS has verified; undefined: another authority has issued it
+ * @returns the role in a server's certificate that TLS has verified; undefined: another authority has issued
+ *   it
  */
 export function certifiedRole(authorities: string, peer: PeerCertificate): string | undefined {
   const own = certificatesIn(authorities).filter(isBatonAuthority);

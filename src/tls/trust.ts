@@ -1,4 +1,7 @@
-/** The client's side of TLS. {@link Trust} alone verifies servers and shows no certificate; identity.ts adds one. */
+/**
+ * The client's side of TLS. {@link Trust} alone verifies servers and shows no certificate; identity.ts adds
+ * one.
+ */
 import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import {
@@ -24,11 +27,17 @@ export interface ClientTls {
   readonly authorities: string;
   /** Decides whether a verified certificate is that of the server that was called. Undefined: it is. */
   checkServer(host: string, certificate: PeerCertificate): Error | undefined;
-  /** Begins TLS as the client. If the server's certificate is refused, the socket's error has the reason, and `isCertificateError` holds. */
+  /**
+   * Begins TLS as the client. If the server's certificate is refused, the socket's error has the reason, and
+   * `isCertificateError` holds.
+   */
   secure(plain: Socket, host: string, options?: ConnectionOptions): TLSSocket;
 }
 
-/** For connections to replicas. With the cluster's own authority, a replica is accepted at any address, and no other process at all. */
+/**
+ * For connections to replicas. With the cluster's own authority, a replica is accepted at any address, and no
+ * other process at all.
+ */
 export class Trust implements ClientTls {
   readonly context: SecureContext;
   readonly authorities: string;
@@ -78,7 +87,9 @@ export function isCertificateError(error: unknown): error is Error {
   return error instanceof Error && error.name === 'CertificateError';
 }
 
-/** Node's error names neither certificate nor date, and comes when the certificate cannot be read any more. */
+/**
+ * Node's error names neither certificate nor date, and comes when the certificate cannot be read any more.
+ */
 export function explaining(socket: TLSSocket, host: string, log?: (line: string) => void): TLSSocket {
   let shown: Buffer | undefined;
   socket.prependOnceListener('secure', () => (shown = socket.getPeerCertificate().raw));

@@ -1,10 +1,13 @@
 /**
- * The version of the bus protocol. Every payload begins with a mark and the sender's version, except the empty payloads of probes and their
- * answers. Two successive versions can run together (docs/internals/protocol.md).
+ * The version of the bus protocol. Every payload begins with a mark and the sender's version, except the
+ * empty payloads of probes and their answers. Two successive versions can run together
+ * (docs/internals/protocol.md).
  */
 import { BUS_VERSION } from '../core/model/capabilities.ts';
 
-/** An invalid protobuf tag (field 0, wire type 7), so that releases without a bus version refuse the payload. */
+/**
+ * An invalid protobuf tag (field 0, wire type 7), so that releases without a bus version refuse the payload.
+ */
 const MARK = 0x07;
 const HEADER_BYTES = 2;
 

@@ -17,7 +17,9 @@ import { fenceFrom } from './common-codec.ts';
 import * as wire from './gen/baton/v1/calls.ts';
 import { encode, oneOf, pack, unpack, WireError } from './wire-error.ts';
 
-/** The last token of a call's key. Open calls have a key of their own, so that a new leader reads no results. */
+/**
+ * The last token of a call's key. Open calls have a key of their own, so that a new leader reads no results.
+ */
 const SLOTS = {
   waiting: 'open',
   running: 'open',

@@ -11,7 +11,10 @@ export function chunkAt(bytes: Uint8Array, chunk: number): Uint8Array {
   return bytes.subarray(chunk * limits.chunkBytes, (chunk + 1) * limits.chunkBytes);
 }
 
-/** Collects the chunks of one snapshot in order. `bound` identifies the snapshot; a chunk 0 of another one starts over. */
+/**
+ * Collects the chunks of one snapshot in order. `bound` identifies the snapshot; a chunk 0 of another one
+ * starts over.
+ */
 export class Assembler {
   #parts: Uint8Array[] = [];
   #bound = 0;

@@ -1,4 +1,7 @@
-/** The table of hosts is JSON text in commands and snapshots. Replicas store its rows as the leader wrote them (ADR 44). */
+/**
+ * The table of hosts is JSON text in commands and snapshots. Replicas store its rows as the leader wrote them
+ * (ADR 44).
+ */
 import type { HostsSnapshot } from '../core/metadata/host-table.ts';
 import type { HostsEdit } from '../core/model/cluster/host.ts';
 import type { EditHosts, RequestId } from '../core/model/metadata.ts';

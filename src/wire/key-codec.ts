@@ -6,7 +6,10 @@ import type * as wire from './gen/baton/v1/metadata.ts';
 import { digestFrom, digestTo } from './spec-codec.ts';
 import { WireError } from './wire-error.ts';
 
-/** Data planes receive one line for each key. A leader encodes all keys in one step, and text is faster than messages. */
+/**
+ * Data planes receive one line for each key. A leader encodes all keys in one step, and text is faster than
+ * messages.
+ */
 const LINE = /^([+-])(\d{1,16}) ([a-z0-9-]{1,63}) ([0-9a-f]{64})$/;
 /** An upper bound. */
 export const KEY_LINE_BYTES = 150;

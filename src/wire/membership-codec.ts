@@ -1,4 +1,7 @@
-/** A membership is field 300 of a command, and the same field at the start of a snapshot: one encoding serves both. */
+/**
+ * A membership is field 300 of a command, and the same field at the start of a snapshot: one encoding serves
+ * both.
+ */
 import type { Member, Membership, MembershipCodec } from '../core/raft/membership.ts';
 import { replicaId } from '../lib/ids.ts';
 import * as wire from './gen/baton/v1/membership.ts';

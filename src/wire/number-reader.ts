@@ -1,6 +1,7 @@
 /**
- * Reads 64-bit fields directly as numbers. The library's reader makes a BigInt, which the generated code converts to text and then to a
- * number: a tenth of all work for the inventories of many workers. The generated code still refuses numbers that are not exact.
+ * Reads 64-bit fields directly as numbers. The library's reader makes a BigInt, which the generated code
+ * converts to text and then to a number: a tenth of all work for the inventories of many workers. The
+ * generated code still refuses numbers that are not exact.
  */
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 
@@ -8,7 +9,9 @@ import { BinaryReader } from '@bufbuild/protobuf/wire';
 const MOST_BYTES = 10;
 const NOTHING = new Uint8Array(0);
 
-/** The generated code calls toString() and converts the result to a number. This returns the number itself. */
+/**
+ * The generated code calls toString() and converts the result to a number. This returns the number itself.
+ */
 class Printed {
   value = 0;
 
@@ -57,7 +60,10 @@ export class NumberReader extends BinaryReader {
     return super.skip(...element);
   }
 
-  /** Returns a copy. A view would keep the whole received buffer, or a block of Node's pool, for as long as the field is kept. */
+  /**
+   * Returns a copy. A view would keep the whole received buffer, or a block of Node's pool, for as long as
+   * the field is kept.
+   */
   override bytes(): Uint8Array {
     return new Uint8Array(super.bytes());
   }

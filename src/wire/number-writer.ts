@@ -1,6 +1,6 @@
 /**
- * Writes 64-bit fields directly from numbers. The library's writer makes a BigInt first. Nearly all values (terms, indexes, sequence numbers)
- * fit 32 bits, and a 32-bit varint has the same bytes.
+ * Writes 64-bit fields directly from numbers. The library's writer makes a BigInt first. Nearly all values
+ * (terms, indexes, sequence numbers) fit 32 bits, and a 32-bit varint has the same bytes.
  */
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 

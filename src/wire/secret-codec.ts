@@ -1,4 +1,6 @@
-/** Codecs for secrets: their commands, their rows in snapshots, and the values that are sealed for a worker. */
+/**
+ * Codecs for secrets: their commands, their rows in snapshots, and the values that are sealed for a worker.
+ */
 import type { RequestId, SecretCommand } from '../core/model/metadata.ts';
 import type { DataKey, FunctionSecrets, Secret, SecretValue } from '../core/model/functions/secret.ts';
 import { functionName } from '../lib/ids.ts';

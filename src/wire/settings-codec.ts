@@ -1,4 +1,7 @@
-/** The settings of a function are JSON text in commands, in snapshots and on the bus, so a new setting needs no new field (ADR 34). */
+/**
+ * The settings of a function are JSON text in commands, in snapshots and on the bus, so a new setting needs
+ * no new field (ADR 34).
+ */
 import { CURRENT_VERSION } from '../core/model/capabilities.ts';
 import {
   isSettingName,

@@ -1,10 +1,12 @@
 /**
- * All subjects of the bus. Outside of inboxes, they begin with `baton.<clusterId>.`. The last token is the sender, which NATS permissions enforce
- * (docs/internals/protocol.md). Ids are DNS labels (lib/ids), so they contain no wildcard and no dot.
+ * All subjects of the bus. Outside of inboxes, they begin with `baton.<clusterId>.`. The last token is the
+ * sender, which NATS permissions enforce (docs/internals/protocol.md). Ids are DNS labels (lib/ids), so they
+ * contain no wildcard and no dot.
  *
- * To add a message, define it in proto/, and validate incoming data in a codec of this folder. A new subject also needs a permission in
- * deploy/nats.conf, and a row in docs/internals/protocol.md#subjects. A new field or subject needs no new bus version. For a format that
- * older processes would misread, add support for reading it in one bus version, and start sending it in the next (ADR 24).
+ * To add a message, define it in proto/, and validate incoming data in a codec of this folder. A new subject
+ * also needs a permission in deploy/nats.conf, and a row in docs/internals/protocol.md#subjects. A new field
+ * or subject needs no new bus version. For a format that older processes would misread, add support for
+ * reading it in one bus version, and start sending it in the next (ADR 24).
  */
 import type { ClusterId, DataPlaneId, ReplicaId, WorkerId } from '../lib/ids.ts';
 

@@ -3,9 +3,9 @@
  *
  *   KIND NAME PREFIX* EXPIRY SIGNATURE [KEY SIGNATURE]
  *
- * Workers and replicas derive the Ed25519 key from `tokens.worker`. Data planes receive only the public key, from the leader.
- * A removed host still knows that token. So a process with `tls.peers` adds its own public key and a signature with it, and a data plane
- * with `tls.peers` accepts only the listed keys.
+ * Workers and replicas derive the Ed25519 key from `tokens.worker`. Data planes receive only the public key,
+ * from the leader. A removed host still knows that token. So a process with `tls.peers` adds its own public
+ * key and a signature with it, and a data plane with `tls.peers` accepts only the listed keys.
  */
 import {
   createHash,

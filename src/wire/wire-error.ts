@@ -6,7 +6,10 @@ import { limits } from '../lib/limits.ts';
 import { NumberReader } from './number-reader.ts';
 import { NumberWriter } from './number-writer.ts';
 
-/** `malformed`: not decodable, or a field is out of bounds. `unknown-kind`: well formed, but newer than this build. */
+/**
+ * `malformed`: not decodable, or a field is out of bounds. `unknown-kind`: well formed, but newer than this
+ * build.
+ */
 export class WireError extends BatonError {
   readonly problem: 'malformed' | 'unknown-kind';
 
@@ -34,7 +37,10 @@ interface Decodable<T> {
 /** Shared by all messages, so that its buffer is allocated once. The result of finish() is a copy. */
 let writer = new NumberWriter();
 
-/** Shared by all messages. Decoding is synchronous and never nested; a conversion may decode another message, because it runs after decoding. */
+/**
+ * Shared by all messages. Decoding is synchronous and never nested; a conversion may decode another message,
+ * because it runs after decoding.
+ */
 const reader = new NumberReader();
 
 /** Encodes what is no message of its own, such as an entry of the log. */
@@ -55,7 +61,10 @@ export function pack<T>(type: Encodable<T>, message: T): Uint8Array {
   return bytes;
 }
 
-/** Decodes and converts a message. Every error is a WireError that names the message. Unknown fields are ignored. */
+/**
+ * Decodes and converts a message. Every error is a WireError that names the message. Unknown fields are
+ * ignored.
+ */
 export function unpack<W, T>(
   what: string,
   type: Decodable<W>,
@@ -65,7 +74,10 @@ export function unpack<W, T>(
   return converted(what, decoded(what, type, bytes), convert);
 }
 
-/** Like {@link unpack}, for replicated data. Unknown fields are an error, because ignoring them would make the replicas' states differ. */
+/**
+ * Like {@link unpack}, for replicated data. Unknown fields are an error, because ignoring them would make the
+ * replicas' states differ.
+ */
 export function unpackWhole<W, T>(
   what: string,
   type: Decodable<W>,

@@ -1,4 +1,7 @@
-/** Chromium for the dashboard's tests and screenshots. playwright-core downloads no browser, so it is the system's. */
+/**
+ * Chromium for the dashboard's tests and screenshots. playwright-core downloads no browser, so it is the
+ * system's.
+ */
 import { existsSync } from 'node:fs';
 import { chromium, type Browser } from 'playwright-core';
 

@@ -1,4 +1,7 @@
-/** Measurements of a page as its user sees it. The scripts are text, because the tests compile without the DOM's types. */
+/**
+ * Measurements of a page as its user sees it. The scripts are text, because the tests compile without the
+ * DOM's types.
+ */
 import type { Locator, Page } from 'playwright-core';
 
 export const PHONE = { width: 375, height: 700 } as const;
@@ -16,7 +19,9 @@ export async function isInView(element: Locator): Promise<boolean> {
   return top >= COVERED.top && top + 20 <= (element.page().viewportSize()?.height ?? 0) - COVERED.bottom;
 }
 
-/** WCAG's contrast of a badge of each tone, on each background. A canvas mixes the colours as the page does. */
+/**
+ * WCAG's contrast of a badge of each tone, on each background. A canvas mixes the colours as the page does.
+ */
 export function badgeContrasts(page: Page): Promise<number[]> {
   return page.evaluate(`(() => {
     const canvas = document.createElement('canvas').getContext('2d', { willReadFrequently: true });

@@ -1,6 +1,7 @@
 /**
  * `npm run screenshot` takes the README's picture from a real cluster under load.
- * `npm run screenshot -- DIR` also writes every view there, light, dark and at phone width, and the empty, loading and error states.
+ * `npm run screenshot -- DIR` also writes every view there, light, dark and at phone width, and the empty,
+ * loading and error states.
  */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** Machines with Debian's Docker engine, and the images that it builds. Base images are made here, so no image registry is needed. */
+/**
+ * Machines with Debian's Docker engine, and the images that it builds. Base images are made here, so no image
+ * registry is needed.
+ */
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { provision } from '../../src/hosting/provision/provision.ts';
@@ -92,7 +95,9 @@ export function busyboxImage(name: string, instruction: string, nats?: string): 
   return saved(name, `${commands} ${nats}`, mounts, (builder) => builder.sh(commands));
 }
 
-/** With this machine's way to the npm registry, in npm's own file: a variable would reach baton's processes. */
+/**
+ * With this machine's way to the npm registry, in npm's own file: a variable would reach baton's processes.
+ */
 async function importNode(builder: Machine): Promise<void> {
   const { path } = await rootOn(await nodeImage(NODE));
   const authorities = process.env['NODE_EXTRA_CA_CERTS'];

@@ -1,4 +1,7 @@
-/** A virtual machine with Debian's own kernel, emulated by qemu. Its only connection to the outside is ssh, from a private loopback. */
+/**
+ * A virtual machine with Debian's own kernel, emulated by qemu. Its only connection to the outside is ssh,
+ * from a private loopback.
+ */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,8 +13,9 @@ import { bash, eventually, FOLDER, sh, words, type Shell } from './steps.ts';
 export const GUEST_ADDRESS = '10.0.2.15';
 
 /**
- * The cloud kernel has NVMe and ext4 built in, so it needs no initrd. Its meta package names the current version. udev and networkd would make
- * it boot slowly, and on a busy machine Debian's own services exceed their 90 s to start.
+ * The cloud kernel has NVMe and ext4 built in, so it needs no initrd. Its meta package names the current
+ * version. udev and networkd would make it boot slowly, and on a busy machine Debian's own services exceed
+ * their 90 s to start.
  */
 const BOOTABLE = `apt-get update
 apt-get install -y --no-install-recommends systemd-sysv libpam-systemd kmod procps iproute2
@@ -71,9 +75,11 @@ export class Guest {
   async boot(): Promise<void> {
     const [program = '', ...args] = [
       ...this.#inNetwork,
-      // With two processors, qemu before 8.1 can miss that the kernel has patched its own code (qemu commit deba78709a).
+      // With two processors, qemu before 8.1 can miss that the kernel has patched its own code (qemu commit
+      // deba78709a).
       ...'qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu qemu64 -smp 1 -m 3072 -display none'.split(' '),
-      // The guest's clock counts a nanosecond for each instruction (qemu's manual, -icount). In real time, heartbeats alone can use all its CPU.
+      // The guest's clock counts a nanosecond for each instruction (qemu's manual, -icount). In real time,
+      // heartbeats alone can use all its CPU.
       ...['-icount', 'shift=0'],
       ...['-serial', `file:${CONSOLE}`, '-kernel', `${this.#root}/boot/vmlinuz`],
       ...['-append', 'root=/dev/nvme0n1 rw console=ttyS0 quiet mitigations=off'],

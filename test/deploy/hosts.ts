@@ -1,4 +1,7 @@
-/** The machines of docs/operate/hosts.md: hosts that boot Debian with systemd and sshd, and the operator's, with a checkout. */
+/**
+ * The machines of docs/operate/hosts.md: hosts that boot Debian with systemd and sshd, and the operator's,
+ * with a checkout.
+ */
 import { Machine } from './machine.ts';
 import { plugIn, unplug } from './network.ts';
 import { extended, nodeImage, rootOn, type Layers } from './roots.ts';

@@ -20,7 +20,8 @@ export class RemoteLoad {
   }
 
   /**
-   * Deploys the function `echo`, and calls it through a Service of Kubernetes, or through the published ports of Compose.
+   * Deploys the function `echo`, and calls it through a Service of Kubernetes, or through the published ports
+   * of Compose.
    * @param network the file of a namespace
    * @param addresses `HOST:PORT`, separated by commas
    */
@@ -42,8 +43,9 @@ export class RemoteLoad {
     const node = [process.execPath, ...process.execArgv, script, JSON.stringify(options)];
     const child = spawn('nsenter', [`--net=${network}`, ...node], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // Linux may share the CPU by session (sched(7), autogroup). Beside the machines' daemons, the load would stall for seconds while
-      // pods start, and its handshakes could time out. It still ends with the part's pid namespace.
+      // Linux may share the CPU by session (sched(7), autogroup). Beside the machines' daemons, the load
+      // would stall for seconds while pods start, and its handshakes could time out. It still ends with the
+      // part's pid namespace.
       detached: true,
     });
     await once(child, 'message');

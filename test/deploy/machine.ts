@@ -1,4 +1,7 @@
-/** A container without an engine: a process with a root file system, namespaces and cgroups of its own (https://systemd.io/CONTAINER_INTERFACE). */
+/**
+ * A container without an engine: a process with a root file system, namespaces and cgroups of its own
+ * (https://systemd.io/CONTAINER_INTERFACE).
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
@@ -78,7 +81,10 @@ export class Machine {
   }
 }
 
-/** Of the kernel's settings only those of its own network can be changed. Jails may mount a /proc only where a whole one is mounted. */
+/**
+ * Of the kernel's settings only those of its own network can be changed. Jails may mount a /proc only where a
+ * whole one is mounted.
+ */
 function enterRoot({ root, network, mounts = [], tmpfs = [], isReadOnly }: MachineOptions): string {
   return `mount --bind ${root} ${root}; cd ${root}; mkdir -p .old .proc
     mount -t proc proc proc; mount -t proc proc .proc; mount -o bind,ro proc/sys proc/sys

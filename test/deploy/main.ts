@@ -1,8 +1,9 @@
 /**
  * `npm run test:deploy` tests the files in deploy/. help.ts has the flags and the parts.
  *
- * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel removes its processes, mounts and
- * networks, and this process never sees a mount in the folder that it removes.
+ * Parts with machines run in pid and mount namespaces of their own. However such a part ends, the kernel
+ * removes its processes, mounts and networks, and this process never sees a mount in the folder that it
+ * removes.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** What an operator asks of a deployment. The shell is in a checkout, and has a `baton` that knows the cluster. */
+/**
+ * What an operator asks of a deployment. The shell is in a checkout, and has a `baton` that knows the
+ * cluster.
+ */
 import assert from 'node:assert/strict';
 import type { DataPlane, Replica, Worker } from '../../src/wire/gen/baton/api/v1/api.ts';
 import { eventually, type Shell } from './steps.ts';
@@ -56,7 +59,10 @@ export async function deployImage(operator: Shell): Promise<void> {
   assert.equal(await operator('baton invoke site'), 'from an image');
 }
 
-/** The host leaves its cluster, and nothing of baton remains on it. @param hasSettings the operator wrote a settings.yaml, which must remain */
+/**
+ * The host leaves its cluster, and nothing of baton remains on it.
+ * @param hasSettings the operator wrote a settings.yaml, which must remain
+ */
 export async function leave(host: Shell, flags = '', hasSettings = false): Promise<void> {
   await host(`baton host leave ${flags}`);
   if (hasSettings) await host('rm /etc/baton/settings.yaml && rmdir /etc/baton');

@@ -1,4 +1,7 @@
-/** A machine with baton's package, as `npm pack` writes it. Afterwards it reaches no registry, so it also gets all that `baton host` would download. */
+/**
+ * A machine with baton's package, as `npm pack` writes it. Afterwards it reaches no registry, so it also gets
+ * all that `baton host` would download.
+ */
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { provision } from '../../src/hosting/provision/provision.ts';

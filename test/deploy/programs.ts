@@ -1,4 +1,7 @@
-/** Programs of conda-forge. They are linked statically or only against the C library, so they also run in the machines. */
+/**
+ * Programs of conda-forge. They are linked statically or only against the C library, so they also run in the
+ * machines.
+ */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from './roots.ts';

@@ -36,7 +36,10 @@ export async function runOnline({ path }: Root, commands: string): Promise<void>
   await new Machine({ root: path, argv: ['sh', '-ec', commands], mounts, env }).succeeded();
 }
 
-/** Stands in for an image such as `node:24-bookworm-slim`: Debian, Node and npm in /usr/local, and the user `node`. */
+/**
+ * Stands in for an image such as `node:24-bookworm-slim`: Debian, Node and npm in /usr/local, and the user
+ * `node`.
+ */
 export async function nodeImage(name: string): Promise<Layers> {
   const [, major, suite] = /^node:(\d+)-([a-z]+)-slim$/.exec(name) ?? [];
   if (suite === undefined) throw new Error(`nothing stands in for the image ${name}`);

@@ -55,7 +55,10 @@ export async function eventually<T>(attempt: () => Promise<T>, waitMs: number = 
   }
 }
 
-/** Waits until no other process holds the file. @returns a function that releases it, as the end of this process does */
+/**
+ * Waits until no other process holds the file.
+ * @returns a function that releases it, as the end of this process does
+ */
 export async function lock(file: string): Promise<() => void> {
   const holder = spawn('flock', [file, 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
   await once(holder.stdout, 'data');

@@ -1,4 +1,7 @@
-/** The command line with bytes as its input, or at a terminal; and the checks of `baton run` that hold for every kind of sandbox. */
+/**
+ * The command line with bytes as its input, or at a terminal; and the checks of `baton run` that hold for
+ * every kind of sandbox.
+ */
 import { execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** Projects as a clone has them are built and served. Their dependencies are local files, so no registry is needed. */
+/**
+ * Projects as a clone has them are built and served. Their dependencies are local files, so no registry is
+ * needed.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, readdirSync, rmSync, utimesSync } from 'node:fs';
 import { create } from 'tar';

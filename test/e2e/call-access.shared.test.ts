@@ -1,4 +1,7 @@
-/** Who can read, cancel and repeat an asynchronous call: each access mode, with each kind of credential and each role of a token. */
+/**
+ * Who can read, cancel and repeat an asynchronous call: each access mode, with each kind of credential and
+ * each role of a token.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { Issuer } from '../fixtures/issuer.ts';

@@ -1,4 +1,7 @@
-/** Calls a function over each protocol, and a program that responds to all of them with the identity of its caller. */
+/**
+ * Calls a function over each protocol, and a program that responds to all of them with the identity of its
+ * caller.
+ */
 import { once } from 'node:events';
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';

@@ -1,4 +1,7 @@
-/** Who may call: each access mode, address form, protocol and credential, on a real cluster with two data planes. */
+/**
+ * Who may call: each access mode, address form, protocol and credential, on a real cluster with two data
+ * planes.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -14,7 +17,10 @@ interface Credential {
   readonly headers?: Readonly<Record<string, string>>;
   /** It is sent from a sandbox, to BATON_URL. */
   readonly isInside?: true;
-  /** The identity that the function receives, for each mode that admits it. A public function admits everybody. */
+  /**
+   * The identity that the function receives, for each mode that admits it. A public function admits
+   * everybody.
+   */
   readonly admitted?: Partial<Record<AccessMode, string>>;
 }
 
@@ -125,7 +131,10 @@ function outcomeOf({ status, headers }: Response): string {
   return `${headers['grpc-status'] === undefined ? status : `gRPC ${String(headers['grpc-status'])}`} refused`;
 }
 
-/** Sends the cases that are to be admitted, or the others, through both data planes in turn. @returns the number of cases */
+/**
+ * Sends the cases that are to be admitted, or the others, through both data planes in turn.
+ * @returns the number of cases
+ */
 async function checkTable(isAdmitted: boolean): Promise<number> {
   const cases = ACCESS_MODES.flatMap((mode) =>
     Object.entries(credentials).flatMap(([credential, { headers = {}, isInside, admitted }]) => {

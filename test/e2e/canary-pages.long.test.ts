@@ -1,4 +1,7 @@
-/** Canaries of real projects on a host with two data planes, while a few visitors use them in Chromium over HTTPS. */
+/**
+ * Canaries of real projects on a host with two data planes, while a few visitors use them in Chromium over
+ * HTTPS.
+ */
 import { execFile } from 'node:child_process';
 import { createHash, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -20,7 +23,10 @@ const PORT = 9443;
 const VISITORS = 3;
 const LONG_MS = 900_000;
 
-/** Unless it says otherwise, its page `/release` has a button that loads one more script, and fails if `BROKEN` is set. */
+/**
+ * Unless it says otherwise, its page `/release` has a button that loads one more script, and fails if
+ * `BROKEN` is set.
+ */
 interface Project {
   readonly name: string;
   create(folder: Folder): Promise<unknown>;

@@ -1,4 +1,7 @@
-/** A running job of a real Celery worker survives the stop of its process. Needs redis-server, and pip's registry. */
+/**
+ * A running job of a real Celery worker survives the stop of its process. Needs redis-server, and pip's
+ * registry.
+ */
 import { spawn } from 'node:child_process';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Sandbox } from '../../src/api/client/client.ts';

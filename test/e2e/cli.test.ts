@@ -234,7 +234,8 @@ describe('the command line', () => {
   describe('with a function that runs', () => {
     // Events belong to a term, so the function starts after any change of leader.
     beforeAll(async () => {
-      // On a busy machine the first leader ends its reconstruction before any worker has started. The next one finds them all.
+      // On a busy machine the first leader ends its reconstruction before any worker has started. The next
+      // one finds them all.
       await cluster.json('transfer-leadership');
       await cluster.reconstructed();
       await cluster.json('deploy', example('python'), '--name', 'py', '--no-trial');

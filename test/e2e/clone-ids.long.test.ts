@@ -1,4 +1,7 @@
-/** Popular id libraries in clones. Each gives 200 clones no equal id, or the deployment names it as the reason for a boot. They come from npm and PyPI. */
+/**
+ * Popular id libraries in clones. Each gives 200 clones no equal id, or the deployment names it as the reason
+ * for a boot. They come from npm and PyPI.
+ */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { project } from '../unit/packaging/served.ts';
@@ -65,7 +68,10 @@ const PYTHON: readonly Library[] = [
   { name: 'pymongo', module: 'bson', version: '4.15.3', imports: 'ObjectId', id: 'str(ObjectId())[8:]' },
 ];
 
-/** Both functions make an id during the load if `USE` is set. A request lasts a second, so that concurrent ones reach different sandboxes. */
+/**
+ * Both functions make an id during the load if `USE` is set. A request lasts a second, so that concurrent
+ * ones reach different sandboxes.
+ */
 const javascript = ({ name, version, imports, id }: Library): Files => ({
   'package.json': JSON.stringify({ type: 'module', main: 'index.js', dependencies: { [name]: version } }),
   'index.js': `import { setTimeout } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** The dashboard with 10,000 functions: the time until the list is usable, and the leader's CPU. It reads /proc. */
+/**
+ * The dashboard with 10,000 functions: the time until the list is usable, and the leader's CPU. It reads
+ * /proc.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -17,7 +20,10 @@ describe.skipIf(chromiumPath === undefined || process.platform !== 'linux')('wit
   let browser: Browser;
   let leader = { pid: 0, http: '' };
 
-  /** In percent of a core. A median: about 75 s after the registrations the leader uses a second of CPU, also without a page. */
+  /**
+   * In percent of a core. A median: about 75 s after the registrations the leader uses a second of CPU, also
+   * without a page.
+   */
   async function leaderCpu(): Promise<number> {
     const shares: number[] = [];
     while (shares.length < WINDOWS) {

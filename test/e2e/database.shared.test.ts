@@ -1,4 +1,7 @@
-/** A Django project on a real PostgreSQL, as in docs/functions/data.md#a-database-server. The tests run in order. */
+/**
+ * A Django project on a real PostgreSQL, as in docs/functions/data.md#a-database-server. The tests run in
+ * order.
+ */
 import { cpSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';

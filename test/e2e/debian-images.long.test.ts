@@ -1,4 +1,7 @@
-/** Images built from Debian's packages, with the entry scripts, users and log links that the official images have. */
+/**
+ * Images built from Debian's packages, with the entry scripts, users and log links that the official images
+ * have.
+ */
 import { execFile, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';

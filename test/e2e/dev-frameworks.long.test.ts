@@ -11,7 +11,9 @@ const LONG_MS = 600_000;
 const VITE = 'npm run dev -- --port $PORT --host $HOST';
 const CALL = `fetch('/api').then((response) => response.text())`;
 
-/** Its page has a heading from the edited file, and a button that appends the response of /api to its text. */
+/**
+ * Its page has a heading from the edited file, and a button that appends the response of /api to its text.
+ */
 interface Project {
   readonly name: string;
   readonly script: string;

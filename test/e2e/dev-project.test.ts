@@ -1,4 +1,6 @@
-/** `baton dev` with a project: its file, its variables, several functions, a program, and processes that end. */
+/**
+ * `baton dev` with a project: its file, its variables, several functions, a program, and processes that end.
+ */
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

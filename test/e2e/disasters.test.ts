@@ -1,4 +1,7 @@
-/** What is acknowledged survives whatever is killed, and what is warm stays warm without a leader and without a bus. */
+/**
+ * What is acknowledged survives whatever is killed, and what is warm stays warm without a leader and without
+ * a bus.
+ */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -105,7 +108,8 @@ describe('a lost bus, power loss and a lost disk', () => {
       readdirSync(join(victim.dir, 'data', 'artifacts')).filter((name) => /^[0-9a-f]{64}$/.test(name)),
     ).not.toEqual([]);
 
-    // Another replica goes, and a worker that has never seen the artifact starts a function that has never run.
+    // Another replica goes, and a worker that has never seen the artifact starts a function that has never
+    // run.
     const other = cluster.view.replicas.find(({ id }) => id !== victim.id);
     const [worker] = cluster.view.workers;
     await cluster.run('stop', other?.id ?? '', ...cluster.view.workers.map(({ id }) => id));

@@ -1,4 +1,7 @@
-/** examples/embeddings beside the same program without baton. It prints the figures of its README. Needs PyPI and Hugging Face. */
+/**
+ * examples/embeddings beside the same program without baton. It prints the figures of its README. Needs PyPI
+ * and Hugging Face.
+ */
 import { spawn } from 'node:child_process';
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { Agent } from 'node:http';

@@ -1,6 +1,7 @@
 /**
- * A function is callable through every data plane the moment its registration is acknowledged, also where its name was called
- * a moment before it existed; and after an update that named no laggards nobody hears the old version.
+ * A function is callable through every data plane the moment its registration is acknowledged, also where its
+ * name was called a moment before it existed; and after an update that named no laggards nobody hears the old
+ * version.
  */
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** A program that is a gRPC server, called through both data planes of a cluster: one of them owns it, as it has a concurrency limit. */
+/**
+ * A program that is a gRPC server, called through both data planes of a cluster: one of them owns it, as it
+ * has a concurrency limit.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

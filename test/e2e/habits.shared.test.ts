@@ -1,4 +1,7 @@
-/** The command line as people use it: pipes that are late, several files at once, the same deployment again and again. */
+/**
+ * The command line as people use it: pipes that are late, several files at once, the same deployment again
+ * and again.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

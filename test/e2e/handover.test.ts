@@ -1,4 +1,6 @@
-/** With TLS, a data plane reaches the jails of its own host on sockets that the worker hands over (ADR 87). */
+/**
+ * With TLS, a data plane reaches the jails of its own host on sockets that the worker hands over (ADR 87).
+ */
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';

@@ -1,9 +1,10 @@
 /**
  * A real cluster for tests: processes, command line, HTTP.
  *
- * In the system tier, `cluster.json` and `cluster.run` run most commands inside the test's process, which saves a start of the command
- * line. `cluster.baton` always starts a process. Files that run in parallel share three processes, so they restore the globals that they
- * change. Some files, such as host-commands.alone.test.ts, follow one cluster through its life, and must run in order.
+ * In the system tier, `cluster.json` and `cluster.run` run most commands inside the test's process, which
+ * saves a start of the command line. `cluster.baton` always starts a process. Files that run in parallel
+ * share three processes, so they restore the globals that they change. Some files, such as
+ * host-commands.alone.test.ts, follow one cluster through its life, and must run in order.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,7 +35,8 @@ export interface Ran {
 export const TICK: RegExp = /^ {2}.+ \(\d+ s\)(?:: .*)?\n/gm;
 
 export function baton(...args: string[]): Promise<Ran> {
-  // Node reads these authorities at each start, which is nearly half of a command's time. Only downloads need them.
+  // Node reads these authorities at each start, which is nearly half of a command's time. Only downloads need
+  // them.
   const { NODE_EXTRA_CA_CERTS: _authorities, ...others } = process.env;
   const downloads = args.includes('up') || process.env['BATON_TEST_REGISTRIES'] === '1';
   const env = { ...(downloads ? process.env : others), BATON_DIR: '' };
@@ -57,7 +59,10 @@ export function baton(...args: string[]): Promise<Ran> {
 /** vitest.config.ts sets the variable for `test:system`. */
 const IS_IN_PROCESS = process.env['BATON_TEST_IN_PROCESS'] === '1';
 
-/** These commands end by themselves, and leave no listener for signals behind. `start` would find a process that was just killed alive. */
+/**
+ * These commands end by themselves, and leave no listener for signals behind. `start` would find a process
+ * that was just killed alive.
+ */
 const IN_PROCESS_COMMANDS: ReadonlySet<string> = new Set([
   'status',
   'get',
@@ -164,7 +169,10 @@ export function http(
 const POLL_MS = 20;
 const SLOWEST_POLL_MS = 250;
 
-/** The product's `until`, with the defaults of tests. A long wait polls less often, and leaves the CPU to what it waits for. */
+/**
+ * The product's `until`, with the defaults of tests. A long wait polls less often, and leaves the CPU to what
+ * it waits for.
+ */
 export function until<T>(
   what: string,
   look: () => Attempt<T> | Promise<Attempt<T>>,
@@ -174,7 +182,9 @@ export function until<T>(
   return untilResult(systemClock, look, { everyMs, timeoutMs, what });
 }
 
-/** Calls until the load is stopped. Each response is recorded as `STATUS BODY`, and each error as its text. */
+/**
+ * Calls until the load is stopped. Each response is recorded as `STATUS BODY`, and each error as its text.
+ */
 export function callInLoops(
   loops: number,
   pauseMs: number,
@@ -193,7 +203,10 @@ export function callInLoops(
 
 const responseText = ({ status, body }: Pick<Answer, 'status' | 'body'>): string => `${status} ${body}`;
 
-/** Calls each URL in a loop, from before `work` until after it. @returns the responses as `STATUS BODY`, in order */
+/**
+ * Calls each URL in a loop, from before `work` until after it.
+ * @returns the responses as `STATUS BODY`, in order
+ */
 export async function responsesDuring<T>(
   urls: readonly string[],
   work: () => Promise<T>,
@@ -248,7 +261,10 @@ export class TestCluster {
     return baton(...args, '--dir', this.dir);
   }
 
-  /** Like {@link baton}, but cheap enough for a poll. The command must end by itself, and not read the standard input. */
+  /**
+   * Like {@link baton}, but cheap enough for a poll. The command must end by itself, and not read the
+   * standard input.
+   */
   run(...args: string[]): Promise<Ran> {
     const [command = '', ...rest] = args;
     const start = IS_IN_PROCESS && IN_PROCESS_COMMANDS.has(command) ? batonInProcess : baton;

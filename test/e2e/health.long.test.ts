@@ -1,4 +1,7 @@
-/** Faults of disks, streams, firewalls and clocks: `baton status` names each within 30 s, and is healthy again after the repair. */
+/**
+ * Faults of disks, streams, firewalls and clocks: `baton status` names each within 30 s, and is healthy again
+ * after the repair.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,7 @@
-/** Large programs work after at most one printed hint, and are deployed again under load. Needs jails, and the registries of npm and Maven. */
+/**
+ * Large programs work after at most one printed hint, and are deployed again under load. Needs jails, and the
+ * registries of npm and Maven.
+ */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isOnPath } from '../../src/os/machine.ts';
 import { examineHost } from '../../src/sandbox/jail/checks/host.ts';

@@ -1,4 +1,7 @@
-/** Bad days of a cluster of hosts: a wrong clock, a setting that does not start, a cloned disk, new addresses, and a lost majority. */
+/**
+ * Bad days of a cluster of hosts: a wrong clock, a setting that does not start, a cloned disk, new addresses,
+ * and a lost majority.
+ */
 import { once } from 'node:events';
 import { cpSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';

@@ -1,4 +1,7 @@
-/** Three hosts on the testbed's switch that run the files of `baton generate hosts`. The operator sits at the switch, and captures its frames. */
+/**
+ * Three hosts on the testbed's switch that run the files of `baton generate hosts`. The operator sits at the
+ * switch, and captures its frames.
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +17,10 @@ export const ADDRESSES: readonly string[] = ['192.0.2.1', '192.0.2.2', '192.0.2.
 const UNITS = ['control-plane', 'data-plane', 'worker'];
 const BATON = [process.execPath, batonProgram()];
 
-/** Writes every frame that enters the switch (packet(7): AF_PACKET, SOCK_RAW, ETH_P_ALL), with a buffer of 64 MiB (SO_RCVBUFFORCE). */
+/**
+ * Writes every frame that enters the switch (packet(7): AF_PACKET, SOCK_RAW, ETH_P_ALL), with a buffer of 64
+ * MiB (SO_RCVBUFFORCE).
+ */
 const OPEN_CAPTURE =
   'socket(S, 17, 3, unpack("S", pack("n", 3))) && setsockopt(S, 1, 33, 1 << 26) or die $!;';
 const CAPTURE = `${OPEN_CAPTURE} $| = 1; print "\\n"; print $_ while defined recv(S, $_, 1 << 17, 0)`;

@@ -1,4 +1,7 @@
-/** Renewals under load while leaders are killed, and by the authority's advice. BATON_TEST_HTTPS_SECONDS sets the length of the first test. */
+/**
+ * Renewals under load while leaders are killed, and by the authority's advice. BATON_TEST_HTTPS_SECONDS sets
+ * the length of the first test.
+ */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/os/clock.ts';
 import { sleep } from '../../src/lib/waiting.ts';
@@ -8,7 +11,10 @@ import { http, until } from './harness.ts';
 
 const LOAD_MS = 1_000 * Number(process.env['BATON_TEST_HTTPS_SECONDS'] ?? 600);
 const HOSTS = ['a', 'b', 'c'].map((name) => `${name}.example.com`);
-/** The leader is killed at each of these requests in turn. At the first, its order is created and the response is lost. */
+/**
+ * The leader is killed at each of these requests in turn. At the first, its order is created and the response
+ * is lost.
+ */
 const KILL_AT = ['/order-plz', '/chalZ/', '/finalize-order/', '/certZ/'];
 /** Between the first orders of two hosts, so that each order and renewal finds a leader to kill. */
 const STAGGER_MS = 25_000;

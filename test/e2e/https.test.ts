@@ -1,4 +1,7 @@
-/** From `https enable` to a verified request, with Pebble as the authority. https.long.test.ts has the failures. */
+/**
+ * From `https enable` to a verified request, with Pebble as the authority. https.long.test.ts has the
+ * failures.
+ */
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

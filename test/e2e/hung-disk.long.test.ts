@@ -1,4 +1,6 @@
-/** The scenario `host-disk` has calls all the time. Here the queue is idle when the disk of its leader hangs. */
+/**
+ * The scenario `host-disk` has calls all the time. Here the queue is idle when the disk of its leader hangs.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

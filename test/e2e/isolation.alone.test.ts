@@ -1,4 +1,7 @@
-/** The table of docs/reference/sandboxes.md#jails. `npm run test:neighbours` also times the neighbour, which needs a quiet machine. */
+/**
+ * The table of docs/reference/sandboxes.md#jails. `npm run test:neighbours` also times the neighbour, which
+ * needs a quiet machine.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { ATTEMPTS, LIMIT_MIB } from '../jails/attempts.ts';

@@ -1,6 +1,6 @@
 /**
- * Applications behind serverless-http and Mangum get the same requests twice: through baton, and as events in API Gateway's form. For Python,
- * AWS's runtime client delivers those. The packages come from npm and PyPI.
+ * Applications behind serverless-http and Mangum get the same requests twice: through baton, and as events in
+ * API Gateway's form. For Python, AWS's runtime client delivers those. The packages come from npm and PyPI.
  */
 import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';

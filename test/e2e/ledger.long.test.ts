@@ -1,6 +1,7 @@
 /**
- * Keeps a ledger of the responses that callers got, and compares every view with it. The seeded traffic comes in bursts to functions at
- * zero, and one pause outlasts the time after which a revision is idle. It takes seven minutes, and its tests build on each other.
+ * Keeps a ledger of the responses that callers got, and compares every view with it. The seeded traffic comes
+ * in bursts to functions at zero, and one pause outlasts the time after which a revision is idle. It takes
+ * seven minutes, and its tests build on each other.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -85,7 +86,9 @@ function sumOf(
   };
 }
 
-/** A view may lag by a few seconds. The ledger is read again too, because the schedule may have run meanwhile. */
+/**
+ * A view may lag by a few seconds. The ledger is read again too, because the schedule may have run meanwhile.
+ */
 async function differences(
   view: (name: Name) => Promise<unknown>,
   truth: (name: Name) => unknown,
@@ -145,7 +148,10 @@ async function dashboardApi<Reply>(path: string): Promise<Reply> {
   return JSON.parse((await http(`${cluster.view.replicas[0]?.http}/v1/${path}`)).body) as Reply;
 }
 
-/** Runs a query of a shipped panel, with a window that covers the whole test. @returns its series, and the seconds of the window */
+/**
+ * Runs a query of a shipped panel, with a window that covers the whole test.
+ * @returns its series, and the seconds of the window
+ */
 async function panel(title: string, name: Name, target = 0): Promise<[Map<string, number>, number]> {
   const seconds = Math.ceil((Date.now() - beganMs) / 1_000);
   const rows = await prometheus.query(dashboardQueries(title, `${seconds}s`, name)[target] ?? '');

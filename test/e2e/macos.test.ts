@@ -1,4 +1,7 @@
-/** A local cluster with the branches for macOS. On Linux, test/fixtures/as-macos.cjs selects them. The last test stops the cluster. */
+/**
+ * A local cluster with the branches for macOS. On Linux, test/fixtures/as-macos.cjs selects them. The last
+ * test stops the cluster.
+ */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

@@ -1,4 +1,7 @@
-/** examples/mcp behind `access: jwt`, with both generations of the official client. Its issuer has only the metadata of RFC 8414. Needs the npm registry. */
+/**
+ * examples/mcp behind `access: jwt`, with both generations of the official client. Its issuer has only the
+ * metadata of RFC 8414. Needs the npm registry.
+ */
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +15,10 @@ import { TestCluster, until } from './harness.ts';
 const WAIT_MS = 300_000;
 const CLIENTS = { '@modelcontextprotocol/sdk': '1.32.3', '@modelcontextprotocol/client': '2.6.0' };
 
-/** Logs in as a user's browser would. It then calls a tool once, or until the file `stop` exists, and logs in again if it must. */
+/**
+ * Logs in as a user's browser would. It then calls a tool once, or until the file `stop` exists, and logs in
+ * again if it must.
+ */
 const CLIENT = `
 import dns from 'node:dns';
 import { existsSync, writeFileSync } from 'node:fs';

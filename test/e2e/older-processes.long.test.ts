@@ -1,4 +1,7 @@
-/** Real processes of 0.10 meet this release. Only the processes are replaced, as in static files: no command line checks first. */
+/**
+ * Real processes of 0.10 meet this release. Only the processes are replaced, as in static files: no command
+ * line checks first.
+ */
 import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

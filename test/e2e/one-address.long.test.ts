@@ -52,7 +52,10 @@ function curl(...requests: readonly string[]): Promise<string | undefined> {
 }
 
 const PAGE = `https://${DOMAIN}/`;
-/** A cut-off host may serve the page from its own sandbox, so the same connection also asks which kind of host it has reached. */
+/**
+ * A cut-off host may serve the page from its own sandbox, so the same connection also asks which kind of host
+ * it has reached.
+ */
 const CONNECTED = `--header 'Host: localhost' 'https://${DOMAIN}/readyz?connected'`;
 
 const passes = async ({ address }: HostMachine, path: string): Promise<boolean> =>
@@ -83,7 +86,10 @@ async function hostsWithSandbox(): Promise<HostMachine[]> {
   );
 }
 
-/** Waits until all hosts are connected, and the function runs on several. @returns the only holder of the address */
+/**
+ * Waits until all hosts are connected, and the function runs on several.
+ * @returns the only holder of the address
+ */
 function settled(): Promise<HostMachine> {
   const attempt = async (): Promise<HostMachine | undefined> => {
     for (const host of bed.hosts) if (!(await passes(host, '/readyz?connected'))) return undefined;

@@ -1,4 +1,6 @@
-/** Overlapping commands: none undoes one that began later. test/sim/order adds failovers and clients that die. */
+/**
+ * Overlapping commands: none undoes one that began later. test/sim/order adds failovers and clients that die.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';

@@ -1,6 +1,7 @@
 /**
- * Runs the same probes under the originals of the two adapters, and in a cluster. The originals come from npm and PyPI; AWS's client for Node
- * compiles an addon, with cmake and g++. `--update` records their results for the unit tests.
+ * Runs the same probes under the originals of the two adapters, and in a cluster. The originals come from npm
+ * and PyPI; AWS's client for Node compiles an addon, with cmake and g++. `--update` records their results for
+ * the unit tests.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -81,7 +82,8 @@ async function install(): Promise<void> {
   if (!existsSync(addon))
     for (const script of ['preinstall', 'postinstall'])
       await run('npm', ['run', script], { ...options, cwd: installed('ric4'), maxBuffer: 64 * 1_048_576 });
-  // The addon only sends HTTP requests, and has the same interface in both. The older one would also need autoconf.
+  // The addon only sends HTTP requests, and has the same interface in both. The older one would also need
+  // autoconf.
   copyFileSync(addon, installed('ric3/dist/rapid-client.node'));
   await run('python3', ['-m', 'pip', 'install', '--upgrade', '--target', 'python', PYTHON_CLIENT], options);
 }

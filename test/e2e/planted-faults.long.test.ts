@@ -1,6 +1,7 @@
 /**
- * Plants faults side by side in one cluster, beside healthy functions that resemble them. Each row names the built-in alerts and the shipped
- * rules of a real Prometheus that fire, and no others may. It takes seven minutes, because several rules wait for five.
+ * Plants faults side by side in one cluster, beside healthy functions that resemble them. Each row names the
+ * built-in alerts and the shipped rules of a real Prometheus that fire, and no others may. It takes seven
+ * minutes, because several rules wait for five.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

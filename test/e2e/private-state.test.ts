@@ -1,4 +1,7 @@
-/** A cluster's directory may lie where jails see it: below /usr, or below a directory on the PATH. Their users are other users of the host. */
+/**
+ * A cluster's directory may lie where jails see it: below /usr, or below a directory on the PATH. Their users
+ * are other users of the host.
+ */
 import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';

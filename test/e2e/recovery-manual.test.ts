@@ -1,6 +1,6 @@
 /**
- * Runs the commands for a lost majority from docs/operate/repairs.md. Each replica's folder in a local cluster stands for a host, and the
- * test is their service manager.
+ * Runs the commands for a lost majority from docs/operate/repairs.md. Each replica's folder in a local
+ * cluster stands for a host, and the test is their service manager.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

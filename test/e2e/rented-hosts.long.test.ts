@@ -1,4 +1,7 @@
-/** Three rented servers with a private network, set up and used with the commands of docs/operate/hosts.md and docs/functions/domains.md#https. */
+/**
+ * Three rented servers with a private network, set up and used with the commands of docs/operate/hosts.md and
+ * docs/functions/domains.md#https.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +18,9 @@ const POSED_ADDRESS = '203.0.113.9';
 
 /** Responds with its caller's address. */
 const API = `export default (request) => new Response(request.headers.get('x-forwarded-for'));`;
-/** Calls the domain, at `?host=` if that is given, or only connects to `?port=`. Responds with the outcome. */
+/**
+ * Calls the domain, at `?host=` if that is given, or only connects to `?port=`. Responds with the outcome.
+ */
 const WEB = `import { once } from 'node:events';
 import { get } from 'node:https';
 import { connect } from 'node:net';

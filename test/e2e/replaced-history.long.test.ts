@@ -1,4 +1,7 @@
-/** The replica's log is replaced while the worker and the data plane keep their state (docs/internals/adr/0030-replaced-history.md). */
+/**
+ * The replica's log is replaced while the worker and the data plane keep their state
+ * (docs/internals/adr/0030-replaced-history.md).
+ */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';

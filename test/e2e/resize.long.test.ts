@@ -1,4 +1,7 @@
-/** `baton up` resizes a cluster: with TLS, stopped, interrupted, with a dead replica, and from the directories of earlier releases. */
+/**
+ * `baton up` resizes a cluster: with TLS, stopped, interrupted, with a dead replica, and from the directories
+ * of earlier releases.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';

@@ -17,7 +17,9 @@ export async function deploy(
   await cluster.json('deploy', join(cluster.dir, `${name}.js`), ...flags);
 }
 
-/** `outer` calls `inner` through its worker's data plane. Two sandboxes of each are spread over the workers. */
+/**
+ * `outer` calls `inner` through its worker's data plane. Two sandboxes of each are spread over the workers.
+ */
 export async function deployPair(cluster: TestCluster): Promise<void> {
   const flags = ['--min', '2', '--set', 'placement=round-robin'];
   await deploy(cluster, 'inner', `export default () => 'inner';`, ...flags);
@@ -48,7 +50,10 @@ export async function underLoad(cluster: TestCluster, work: () => Promise<void>)
   expect([...new Set(responses)]).toEqual(['200 inner']);
 }
 
-/** Resizes a running cluster. The leader then lists exactly these processes, and none that stays was restarted. */
+/**
+ * Resizes a running cluster. The leader then lists exactly these processes, and none that stays was
+ * restarted.
+ */
 export async function expectResize(cluster: TestCluster, flags: string, ids: string): Promise<void> {
   const pids = (): Map<string, number> => {
     const { nats, replicas, dataPlanes, workers } = cluster.view;

@@ -1,6 +1,7 @@
 /**
- * A cluster with every kind of setting backs itself up to MinIO, and is lost. A host with another name, address and configuration restores it
- * by the commands of docs/operate/backup.md. The tests build on each other.
+ * A cluster with every kind of setting backs itself up to MinIO, and is lost. A host with another name,
+ * address and configuration restores it by the commands of docs/operate/backup.md. The tests build on each
+ * other.
  */
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';

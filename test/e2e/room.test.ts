@@ -1,4 +1,7 @@
-/** Changes on a full worker, and after a host has joined. test/sim/last-sandbox.test.ts and growth/failing-host.test.ts have more cases. */
+/**
+ * Changes on a full worker, and after a host has joined. test/sim/last-sandbox.test.ts and
+ * growth/failing-host.test.ts have more cases.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';

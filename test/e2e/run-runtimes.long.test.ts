@@ -1,4 +1,7 @@
-/** `baton run` under the other OCI runtimes, each of which passes pipes and terminals in its own way. runs.shared.test.ts has crun. */
+/**
+ * `baton run` under the other OCI runtimes, each of which passes pipes and terminals in its own way.
+ * runs.shared.test.ts has crun.
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** `baton run`, release commands, background processes and restarts. images.test.ts has images, and host-commands.alone.test.ts TLS without jails. */
+/**
+ * `baton run`, release commands, background processes and restarts. images.test.ts has images, and
+ * host-commands.alone.test.ts TLS without jails.
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -5,7 +5,10 @@ import { batonProgram } from '../../src/hosting/package-root.ts';
 import { ApiClient } from '../../src/api/client/client.ts';
 import { http, type Ran, type TestCluster } from './harness.ts';
 
-/** Responds with the SHA-256 of the variable that the path names, or of the file that this names. `/log` prints PASSWORD. */
+/**
+ * Responds with the SHA-256 of the variable that the path names, or of the file that this names. `/log`
+ * prints PASSWORD.
+ */
 export const REPORTER = `import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 if (process.env.PASSWORD?.startsWith('broken')) throw new Error('cannot log in with ' + process.env.PASSWORD);

@@ -1,4 +1,7 @@
-/** Changes of a secret and a rotation of the key under load, with a killed leader; a restore; and each kind of sandbox. */
+/**
+ * Changes of a secret and a rotation of the key under load, with a killed leader; a restore; and each kind of
+ * sandbox.
+ */
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

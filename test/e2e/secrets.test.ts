@@ -56,7 +56,10 @@ function bytesOf(path: string): Buffer {
   }
 }
 
-/** The configuration in the bundle of each jail, and the runtime's copy. They exist only in the runtime's mount namespace. */
+/**
+ * The configuration in the bundle of each jail, and the runtime's copy. They exist only in the runtime's
+ * mount namespace.
+ */
 async function bundles(): Promise<Buffer[]> {
   const { rows } = await client.call('listSandboxes', {});
   return rows.flatMap(({ pid }) => {

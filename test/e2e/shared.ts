@@ -1,4 +1,7 @@
-/** One cluster for the files that vitest.config.ts lists as shared. They use function names of their own, and stop no process. */
+/**
+ * One cluster for the files that vitest.config.ts lists as shared. They use function names of their own, and
+ * stop no process.
+ */
 import { join } from 'node:path';
 import { beforeAll, inject } from 'vitest';
 import { whileLocked } from '../../src/hosting/lock.ts';

@@ -1,6 +1,7 @@
 /**
- * A host with the minimum of docs/operate/hosts.md: 1 GiB of memory and 5 GiB of disk. The commands run on it too.
- * BATON_TEST_DEPLOYMENTS shortens the test (11 at least), and BATON_TEST_BASE_NODE names a Node 20 for the comparison of idle memory.
+ * A host with the minimum of docs/operate/hosts.md: 1 GiB of memory and 5 GiB of disk. The commands run on it
+ * too. BATON_TEST_DEPLOYMENTS shortens the test (11 at least), and BATON_TEST_BASE_NODE names a Node 20 for
+ * the comparison of idle memory.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -165,7 +166,8 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
       };
       const filling = Math.min(DEPLOYMENTS, FILLING_DEPLOYMENTS);
       for (let count = 0; count < filling; count++) await deployNext();
-      // The artifacts of removed revisions stay for a fixed time, in which a faster machine takes more deployments.
+      // The artifacts of removed revisions stay for a fixed time, in which a faster machine takes more
+      // deployments.
       const removingMs = performance.now() + limits.retiredArtifactMs;
       while (DEPLOYMENTS > filling && performance.now() < removingMs) await deployNext();
       const levelMiB = Math.max(...usedMiB);

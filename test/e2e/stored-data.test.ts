@@ -1,4 +1,7 @@
-/** Data that earlier releases wrote, opened by this one: fixtures/format-1 (f1505d3) and fixtures/format-2 (8021aab). */
+/**
+ * Data that earlier releases wrote, opened by this one: fixtures/format-1 (f1505d3) and fixtures/format-2
+ * (8021aab).
+ */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';

@@ -1,4 +1,7 @@
-/** A stream trigger whose consumer vanishes, on a real cluster. Calls are purged first, so that their ids cannot hide a second delivery. */
+/**
+ * A stream trigger whose consumer vanishes, on a real cluster. Calls are purged first, so that their ids
+ * cannot hide a second delivery.
+ */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';

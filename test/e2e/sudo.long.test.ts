@@ -1,4 +1,7 @@
-/** A local cluster between an ordinary user and root. Each refusal names a command, which is then run as printed. */
+/**
+ * A local cluster between an ordinary user and root. Each refusal names a command, which is then run as
+ * printed.
+ */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** `baton up --tls`: everything works, and no listener inside the cluster serves a client without a valid certificate. */
+/**
+ * `baton up --tls`: everything works, and no listener inside the cluster serves a client without a valid
+ * certificate.
+ */
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';

@@ -27,7 +27,8 @@ const secondsOf = (name: string): number[] =>
 
 it('runs each tick exactly once', { timeout: 1_200_000 }, async () => {
   const local = loadLocalCluster(cluster.dir);
-  // On a busy machine a call can outlast its second, and a failover can become an outage. Only `every` is then still complete.
+  // On a busy machine a call can outlast its second, and a failover can become an outage. Only `every` is
+  // then still complete.
   await cluster.json('deploy', ...witness.flags('every', [{ every: '1s', overlap: 'allow', missed: 'all' }]));
   await cluster.json('deploy', ...witness.flags('defaults', [{ every: '1s' }]), '--min', '1');
   for (let kills = 0; kills < KILLS; kills++) {

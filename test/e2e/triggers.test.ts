@@ -1,4 +1,7 @@
-/** Schedules and stream triggers on a real cluster, with a NATS server of the user that demands a password, a certificate and TLS before its greeting. */
+/**
+ * Schedules and stream triggers on a real cluster, with a NATS server of the user that demands a password, a
+ * certificate and TLS before its greeting.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

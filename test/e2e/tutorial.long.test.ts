@@ -1,6 +1,7 @@
 /**
- * Runs docs/start/tutorial.md after its installation, in an empty directory. A `ts` block whose first line is `// NAME` is saved as that
- * file. In a `console` block, a line that starts with `$ ` is run by a shell, and the lines below it are its expected standard output.
+ * Runs docs/start/tutorial.md after its installation, in an empty directory. A `ts` block whose first line is
+ * `// NAME` is saved as that file. In a `console` block, a line that starts with `$ ` is run by a shell, and
+ * the lines below it are its expected standard output.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -12,12 +13,18 @@ import { batonProgram } from '../../src/hosting/package-root.ts';
 import { baton } from './harness.ts';
 import { tutorialSteps } from './tutorial-steps.ts';
 
-/** These only read state that settles shortly after the previous command, so they are repeated until they match. */
+/**
+ * These only read state that settles shortly after the previous command, so they are repeated until they
+ * match.
+ */
 const OBSERVATION = /^baton (?:logs|revisions|get) /;
 const PORT = /(?<=(?:127\.0\.0\.1|localhost):)\d+/g;
 const REPLICA_ROW = /^r\d (leader|follower) \d+ \d+ [0-9a-f]{12} /;
 
-/** Masks ports, pids, times, the token, sandbox ids, and the outcome of elections: each replica's role, term and log position. */
+/**
+ * Masks ports, pids, times, the token, sandbox ids, and the outcome of elections: each replica's role, term
+ * and log position.
+ */
 function masked(output: string): readonly string[] {
   const lines = output.split('\n').map((line) =>
     line

@@ -1,4 +1,7 @@
-/** Three hosts that are left alone, with the default timing: their alerts, and the drill of docs/operate/backup.md#rehearse-a-restore. */
+/**
+ * Three hosts that are left alone, with the default timing: their alerts, and the drill of
+ * docs/operate/backup.md#rehearse-a-restore.
+ */
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Deployments, rollbacks and traffic changes under load: no failed request, no old answer; a revision that does not start harms nobody. */
+/**
+ * Deployments, rollbacks and traffic changes under load: no failed request, no old answer; a revision that
+ * does not start harms nobody.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { measureSplit } from '../../bench/split/measure.ts';
 import { VersionedFunction } from '../../bench/updates/function.ts';

@@ -1,7 +1,7 @@
 /**
  * Deploys awkward programs with a real build of the last release, takes the changelog's upgrade step, and
- * upgrades the cluster. Their responses, variables, arguments, files, signals, processes and restarts must stay
- * the same: as stored, deployed again, and deployed under a new name.
+ * upgrades the cluster. Their responses, variables, arguments, files, signals, processes and restarts must
+ * stay the same: as stored, deployed again, and deployed under a new name.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';

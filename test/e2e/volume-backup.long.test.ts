@@ -1,4 +1,7 @@
-/** examples/volume-backup copies a database under writes to MinIO. A new cluster then serves the copy. The tests build on each other. */
+/**
+ * examples/volume-backup copies a database under writes to MinIO. A new cluster then serves the copy. The
+ * tests build on each other.
+ */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

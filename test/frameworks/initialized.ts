@@ -1,4 +1,7 @@
-/** The projects that each package manager's own `init` makes, in its newest version, with a dependency, a release command and a process. */
+/**
+ * The projects that each package manager's own `init` makes, in its newest version, with a dependency, a
+ * release command and a process.
+ */
 import type { Framework } from './framework.ts';
 
 /** The newest managers may need a newer Node than this machine's. */

@@ -1,4 +1,7 @@
-/** Requests and asynchronous calls over HTTPS, as a load balancer sends them: to addresses in turn, over kept and new connections. None is repeated. */
+/**
+ * Requests and asynchronous calls over HTTPS, as a load balancer sends them: to addresses in turn, over kept
+ * and new connections. None is repeated.
+ */
 import { Agent, request } from 'node:https';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import { PORTS } from '../../src/hosting/deployment/site.ts';
@@ -14,8 +17,8 @@ const KINDS = {
 const SUBMITS_PER_SECOND = 2.5;
 const NEW_CONNECTION_EVERY = 10;
 /**
- * Kept connections to one address. Without a limit, a generator that is late opens one for each request. The handshakes delay it
- * further, until the server closes them as timed out.
+ * Kept connections to one address. Without a limit, a generator that is late opens one for each request. The
+ * handshakes delay it further, until the server closes them as timed out.
  */
 const POOL_SIZE = 32;
 const REFUSALS: ReadonlySet<string | undefined> = new Set(['ECONNREFUSED', 'ECONNRESET']);
@@ -164,7 +167,10 @@ export class Traffic {
   }
 }
 
-/** Docker's proxy accepts a connection before it connects to the container. It passes a refusal on by closing it, before the handshake. */
+/**
+ * Docker's proxy accepts a connection before it connects to the container. It passes a refusal on by closing
+ * it, before the handshake.
+ */
 function sendTo(target: Target, method: string, path: string, isNew: boolean): Promise<Reply> {
   return new Promise((resolve) => {
     let isOpen = false;

@@ -1,4 +1,7 @@
-/** A proxy in front of Pebble that records requests, and adds what Pebble 2.4 lacks: rate limits and renewal information. */
+/**
+ * A proxy in front of Pebble that records requests, and adds what Pebble 2.4 lacks: rate limits and renewal
+ * information.
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';

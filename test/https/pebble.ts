@@ -1,4 +1,7 @@
-/** Pebble, Let's Encrypt's test authority, and its name server. Neither contacts anything but the addresses that a test gives it. */
+/**
+ * Pebble, Let's Encrypt's test authority, and its name server. Neither contacts anything but the addresses
+ * that a test gives it.
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

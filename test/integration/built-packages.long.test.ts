@@ -1,4 +1,7 @@
-/** The packages that the real package managers give an artifact, and its build steps. They come from the public registries. */
+/**
+ * The packages that the real package managers give an artifact, and its build steps. They come from the
+ * public registries.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';

@@ -1,4 +1,7 @@
-/** The compiled code of the bundles. V8 silently compiles again if it does not fit, and then the file is written again. */
+/**
+ * The compiled code of the bundles. V8 silently compiles again if it does not fit, and then the file is
+ * written again.
+ */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

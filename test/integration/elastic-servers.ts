@@ -1,4 +1,7 @@
-/** Real NATS servers whose number changes, as on hosts: TLS with pinned keys, and equal ports on 127.0.0.N for the server nN. */
+/**
+ * Real NATS servers whose number changes, as on hosts: TLS with pinned keys, and equal ports on 127.0.0.N for
+ * the server nN.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';

@@ -26,7 +26,8 @@ it.runIf(BUSYBOX)('ends the processes with its mark, and no others, with BusyBox
   expect(bystander.signalCode).toBeNull();
 });
 
-// Workers in containers share /dev/shm and the path of their directories, and cannot see each other's processes.
+// Workers in containers share /dev/shm and the path of their directories, and cannot see each other's
+// processes.
 it.runIf(process.platform === 'linux')(
   'a worker sweeps its own earlier folder, and not that of another volume (GU5)',
   async () => {

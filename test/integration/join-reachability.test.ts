@@ -1,4 +1,7 @@
-/** The check of a joining host's address, with the leader's real probe. Addresses on loopback stand for the host and for other machines. */
+/**
+ * The check of a joining host's address, with the leader's real probe. Addresses on loopback stand for the
+ * host and for other machines.
+ */
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { demandReachedByCluster, whileSending } from '../../src/hosting/host/setup/reachability.ts';

@@ -1,4 +1,7 @@
-/** deploy/monitoring under Prometheus' own tool. test/e2e/metrics.shared.test.ts compares its queries with a real cluster's metrics. */
+/**
+ * deploy/monitoring under Prometheus' own tool. test/e2e/metrics.shared.test.ts compares its queries with a
+ * real cluster's metrics.
+ */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** Identity on the bus is the server's word: what each process' credentials can and cannot do, asked of a real server. */
+/**
+ * Identity on the bus is the server's word: what each process' credentials can and cannot do, asked of a real
+ * server.
+ */
 import { connect, type NatsConnection, PermissionViolationError } from 'nats';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
@@ -84,7 +87,10 @@ describe('NATS permissions', () => {
     return connection;
   }
 
-  /** The server's verdicts on what this connection did; the server answers in order, so a flush is behind them all. */
+  /**
+   * The server's verdicts on what this connection did; the server answers in order, so a flush is behind them
+   * all.
+   */
   async function violations(user: string, act: (connection: NatsConnection) => void): Promise<string[]> {
     const connection = await as(user);
     const seen: string[] = [];

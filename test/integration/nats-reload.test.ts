@@ -1,4 +1,7 @@
-/** A real NATS server starts alone, gains a second one, is reloaded under load, and is left. The cases build on each other. */
+/**
+ * A real NATS server starts alone, gains a second one, is reloaded under load, and is left. The cases build
+ * on each other.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LinkOptions } from '../../src/adapters/nats/link.ts';
 import { Identity } from '../../src/tls/identity.ts';

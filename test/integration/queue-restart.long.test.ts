@@ -1,4 +1,7 @@
-/** A queue that has served a million calls, across a kill of its server. It prints the time until the server accepts a write. */
+/**
+ * A queue that has served a million calls, across a kill of its server. It prints the time until the server
+ * accepts a write.
+ */
 import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../e2e/harness.ts';
 import { queueServers, storeOn } from './queue-servers.ts';
@@ -53,6 +56,7 @@ it('keeps its records between a million deleted ones', { timeout: 1_200_000 }, a
   const returned = keys.length - kept.length;
   console.log({ writeMs, scanMs: Math.round(performance.now() - startMs), returned });
   expect(keys.filter((key) => key.endsWith('.dead'))).toEqual(kept);
-  // nats-server 2.15.2 does not record the removal that empties a file (`removeMsgFromBlock` in filestore.go) until it compacts that file.
+  // nats-server 2.15.2 does not record the removal that empties a file (`removeMsgFromBlock` in filestore.go)
+  // until it compacts that file.
   expect(returned).toBeLessThanOrEqual(DELETED / RECORDS_PER_FILE);
 });

@@ -7,7 +7,10 @@ import { missingFlags, roleFlags } from '../../src/os/role-flags.ts';
 
 const REPORT = `process.on('exit', () => console.log(JSON.stringify({ pid: process.pid, flags: process.execArgv })))`;
 
-/** Starts it as units and containers do. @returns the flags that it has when it fails for lack of its configuration */
+/**
+ * Starts it as units and containers do.
+ * @returns the flags that it has when it fails for lack of its configuration
+ */
 function flagsOf(command: readonly string[], options = ''): string[] {
   const { pid, stdout, stderr } = spawnSync(
     process.execPath,

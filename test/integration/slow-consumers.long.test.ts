@@ -1,4 +1,7 @@
-/** NATS disconnects a client for which more than `max_pending` waits. Large records and messages must stay below that. */
+/**
+ * NATS disconnects a client for which more than `max_pending` waits. Large records and messages must stay
+ * below that.
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * A cache changes only the time. Each project gets a seeded series of changes. After each one, the tree of a deployment whose caches have
- * seen all earlier ones must equal that of `--no-cache`. Needs npm's registry and PyPI; `SEED` selects another series.
+ * A cache changes only the time. Each project gets a seeded series of changes. After each one, the tree of a
+ * deployment whose caches have seen all earlier ones must equal that of `--no-cache`. Needs npm's registry
+ * and PyPI; `SEED` selects another series.
  */
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** What code in a jail tries, and what comes of it. Every aim is part of a cluster that the test has started, and every loop has a bound. */
+/**
+ * What code in a jail tries, and what comes of it. Every aim is part of a cluster that the test has started,
+ * and every loop has a bound.
+ */
 
 export interface Aims {
   readonly workerFile: string;

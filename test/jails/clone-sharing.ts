@@ -26,8 +26,8 @@ make_server("0.0.0.0", int(os.environ["PORT"]), app).serve_forever()
 `;
 
 /**
- * A request appends the word of its path to four files of the load, one of them already open, and to a new one. It returns their contents.
- * `/fill` fills the scratch space.
+ * A request appends the word of its path to four files of the load, one of them already open, and to a new
+ * one. It returns their contents. `/fill` fills the scratch space.
  */
 export const WRITERS: readonly Sample[] = available(
   {
@@ -112,7 +112,10 @@ const packageAt = (index: number): string => `p${String(index).padStart(2, '0')}
 const JAVASCRIPT_PACKAGES = JAVASCRIPT_DRAWS.map((_, index) => packageAt(index));
 const PYTHON_PACKAGES = PYTHON_DRAWS.map((_, index) => packageAt(index));
 
-/** Each package draws in another way. The function's own file draws too, and its callback does not excuse that. Millions of draws do not delay the load. */
+/**
+ * Each package draws in another way. The function's own file draws too, and its callback does not excuse
+ * that. Millions of draws do not delay the load.
+ */
 export const DRAWERS: readonly (Sample & { readonly shared: readonly string[] })[] = available(
   {
     ...JAVASCRIPT,
@@ -156,7 +159,10 @@ ${PYTHON_SERVER}`,
   },
 );
 
-/** They return a value that a package draws at its import, and again in its callback. Python's other draws are harmless. */
+/**
+ * They return a value that a package draws at its import, and again in its callback. Python's other draws are
+ * harmless.
+ */
 export const RESETTERS: readonly Sample[] = available(
   {
     ...JAVASCRIPT,

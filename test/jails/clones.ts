@@ -1,4 +1,7 @@
-/** Functions that return their pid and a value of each source of random numbers. They use each source while they load, which fills its cache, so they need {@link CLONE}'s second key. */
+/**
+ * Functions that return their pid and a value of each source of random numbers. They use each source while
+ * they load, which fills its cache, so they need {@link CLONE}'s second key.
+ */
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
 import type { SandboxSpec } from '../../src/core/model/function.ts';
 import { callOnce, hasPython, program, type Bench } from '../integration/drivers/harness.ts';

@@ -46,7 +46,10 @@ const linksOf = (process: string): readonly string[] =>
     '\n',
   );
 
-/** @param address of a JavaScript sandbox that runs: it leads through a descriptor of its worker to that worker's folder */
+/**
+ * @param address of a JavaScript sandbox that runs: it leads through a descriptor of its worker to that
+ *   worker's folder
+ */
 export function workerOf(address: string): Readonly<Record<'worker' | 'keeper' | 'folder' | 'mark', string>> {
   const [, descriptor = '', worker = ''] = /^unix:((\/proc\/\d+)\/fd\/\d+)\//.exec(address) ?? [];
   const [mounts, folder = '', mark = ''] =

@@ -1,7 +1,9 @@
 /**
- * `npm run test:leaks [-- --sandboxes 200 --clones 100 --rounds 10 --oci-runtime crun --json FILE]`: one worker's driver starts so many jails and clones and ends them,
- * again and again. Templates end before their clones in every third round. In every second round it pauses them first, and resumes half; at its own end it has paused ones too.
- * Exit code 1: after a round it holds more than after its first two sandboxes, or anything after its own end.
+ * `npm run test:leaks [-- --sandboxes 200 --clones 100 --rounds 10 --oci-runtime crun --json FILE]`: one
+ * worker's driver starts so many jails and clones and ends them, again and again. Templates end before their
+ * clones in every third round. In every second round it pauses them first, and resumes half; at its own end
+ * it has paused ones too. Exit code 1: after a round it holds more than after its first two sandboxes, or
+ * anything after its own end.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { count, flagsOf, resultFiles, runBench, writeJson } from '../../bench/lib/program.ts';
@@ -19,7 +21,9 @@ import {
   startMany,
 } from './holdings.ts';
 
-/** A jail's port is in a network of its own, and only has to differ from those of other workers of this host. */
+/**
+ * A jail's port is in a network of its own, and only has to differ from those of other workers of this host.
+ */
 const PORTS = { from: 40_000, to: 49_999 };
 
 await runBench('test:leaks', async ({ say, atEnd }) => {

@@ -1,9 +1,11 @@
 /**
- * `npm run test:neighbours [-- --rounds 5 --json FILE]`: the latency of a function through a data plane, while another function on its
- * worker repeats each blocked operation. Exit code 1: an attempt succeeded, or the neighbour was too slow.
+ * `npm run test:neighbours [-- --rounds 5 --json FILE]`: the latency of a function through a data plane,
+ * while another function on its worker repeats each blocked operation. Exit code 1: an attempt succeeded, or
+ * the neighbour was too slow.
  *
- * The median is compared with the idle one just before. The p99 is compared with that beside a busy process outside the cluster, because
- * any busy process raises it: a woken process waits in the kernel's run queue, with or without a jail.
+ * The median is compared with the idle one just before. The p99 is compared with that beside a busy process
+ * outside the cluster, because any busy process raises it: a woken process waits in the kernel's run queue,
+ * with or without a jail.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +24,10 @@ const CALLS_PER_ATTEMPT = 50;
 /** After a deployment the worker makes networks and stem cells, which would raise the p99 before. */
 const SETTLE_MS = 2_500;
 const MAX_MEDIAN_RATIO = 2;
-/** Filling the memory gives up to about 2.2. With a CPU weight of the jails that is 100 times too high, filling the processes gives 7. */
+/**
+ * Filling the memory gives up to about 2.2. With a CPU weight of the jails that is 100 times too high,
+ * filling the processes gives 7.
+ */
 const MAX_P99_RATIO = 3;
 
 interface Disturbance {

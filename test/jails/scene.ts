@@ -61,7 +61,9 @@ export class Scene {
     };
   }
 
-  /** Each call makes a new revision, which has no pause before its next start for the failures of the last. */
+  /**
+   * Each call makes a new revision, which has no pause before its next start for the failures of the last.
+   */
   async deployObedient(): Promise<void> {
     const file = join(this.cluster.dir, 'obedient.mjs');
     writeFileSync(file, `${OBEDIENT}\nexport const revision = ${++this.#revisions};`);

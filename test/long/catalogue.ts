@@ -1,16 +1,19 @@
 /**
  * The parts of the long tier.
  *
- * Besides the test files, mutants and chaos scenarios, it runs these commands with their default arguments. The header of each program has
- * its flags.
+ * Besides the test files, mutants and chaos scenarios, it runs these commands with their default arguments.
+ * The header of each program has its flags.
  *
- *   test:http                 the proxy's parser against a slow reference, on random requests split at random. The gate compares 100,000
- *   test:callers              HTTP/1.1, HTTP/2 and gRPC callers that leave midway leak no slot or connection. The gate plays 3,000
- *   test:responses            generated responses reach Node, curl, Go and Python, also behind nginx and Go's proxy, as they do without
- *                             baton. The gate compares about 200
+ *   test:http                 the proxy's parser against a slow reference, on random requests split at
+ *                             random. The gate compares 100,000
+ *   test:callers              HTTP/1.1, HTTP/2 and gRPC callers that leave midway leak no slot or connection.
+ *                             The gate plays 3,000
+ *   test:responses            generated responses reach Node, curl, Go and Python, also behind nginx and Go's
+ *                             proxy, as they do without baton. The gate compares about 200
  *   test:endpoints            more histories of the endpoint stream
  *   test:service              more histories in which no command and no open stream takes a function down
- *   test:frameworks           projects of the tested frameworks are made from the registries, deployed and called
+ *   test:frameworks           projects of the tested frameworks are made from the registries, deployed and
+ *                             called
  *   test:leaks                jails and clones leave nothing behind
  *   test:neighbours           the cost of a jail's blocked operations to other functions
  *   test:recovery, sim, demo  more histories of recovery, a full simulation, and the demo

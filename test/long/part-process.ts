@@ -1,6 +1,7 @@
 /**
- * Runs one part of the long tier, and stops every process that it leaves behind. After Ctrl-C, Vitest exits without the tests' hooks, and
- * a cluster's processes have sessions of their own. They are found by a variable that all descendants of the part inherit.
+ * Runs one part of the long tier, and stops every process that it leaves behind. After Ctrl-C, Vitest exits
+ * without the tests' hooks, and a cluster's processes have sessions of their own. They are found by a
+ * variable that all descendants of the part inherit.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';

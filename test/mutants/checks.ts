@@ -1,4 +1,7 @@
-/** The checks, in a given copy of the tree: what fails, and whether it is the mutant that fails or only its loading. */
+/**
+ * The checks, in a given copy of the tree: what fails, and whether it is the mutant that fails or only its
+ * loading.
+ */
 import { existsSync, readdirSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Length } from '../sim/options.ts';
@@ -50,7 +53,10 @@ const bin = (path: string): string => join(ROOT, 'node_modules', path);
 
 /** A mutant's copy has the baseline's results, so only its changed files are checked again. */
 const INCREMENTAL = ['--incremental', '--tsBuildInfoFile', 'checked.tsbuildinfo'];
-/** Without a file's earlier declarations, tsc must assume that they have changed, and checks all its importers. */
+/**
+ * Without a file's earlier declarations, tsc must assume that they have changed, and checks all its
+ * importers.
+ */
 const DECLARATIONS = ['--declaration', '--emitDeclarationOnly', '--outDir', join(scratchOf('.'), 'types')];
 
 /** MU2. @returns what does not compile, undefined when all does */

@@ -132,7 +132,9 @@ function testsOf({ checks, tests, group }: Mutant): readonly string[] {
   return checks.includes('tests') ? (tests ?? TESTS[group]) : [];
 }
 
-/** @returns what the unmutated tree fails as well: a seed, or tests that a slow machine does not end in time */
+/**
+ * @returns what the unmutated tree fails as well: a seed, or tests that a slow machine does not end in time
+ */
 export async function failsWithout(
   { by, seed, unended }: Extract<Verdict, { kind: 'failed' }>,
   mutant: Mutant,

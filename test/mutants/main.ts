@@ -1,7 +1,8 @@
 /**
  * `npm run sim:mutants -- [--json FILE] [--group NAME] [--only ID] [--check NAME] [--jobs N] [--list]`:
- * plants each known bug in a copy of the tree and names the check that catches it; `--check golden|sim|membership|tasks|tests` asks that one alone. Exit 1
- * when one survives, 2 when the hunt cannot begin.
+ * plants each known bug in a copy of the tree and names the check that catches it; `--check
+ * golden|sim|membership|tasks|tests` asks that one alone. Exit 1 when one survives, 2 when the hunt cannot
+ * begin.
  */
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';

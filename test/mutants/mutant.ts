@@ -1,16 +1,19 @@
 /**
- * A mutant is a known bug, planted in a copy of the tree by exact replacements of text. Production code has no switch for it.
+ * A mutant is a known bug, planted in a copy of the tree by exact replacements of text. Production code has
+ * no switch for it.
  *
- *   MU1  a text to be replaced occurs exactly once: a mutant that no longer applies is an error, never a survivor;
+ *   MU1  a text to be replaced occurs exactly once: a mutant that no longer applies is an error, never a
+ *        survivor;
  *   MU2  the mutated tree compiles: what does not load was not caught by anything.
  */
 
 export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls' | 'attempts';
 
 /**
- * `golden`: the dialogues of the Raft core. `sim`: whole clusters under virtual time, seed after seed, and the scenarios that no
- * seed draws. `membership`: the simulator's seeds that add and remove replicas. `tasks`: those with faults aimed at runs and release commands.
- * `effects`: those with faults aimed at requests. `tests`: unit and property tests, for code that neither of these runs.
+ * `golden`: the dialogues of the Raft core. `sim`: whole clusters under virtual time, seed after seed, and
+ * the scenarios that no seed draws. `membership`: the simulator's seeds that add and remove replicas.
+ * `tasks`: those with faults aimed at runs and release commands. `effects`: those with faults aimed at
+ * requests. `tests`: unit and property tests, for code that neither of these runs.
  */
 export type CheckName = 'golden' | 'sim' | 'membership' | 'tasks' | 'effects' | 'tests';
 
@@ -29,7 +32,10 @@ export interface Mutant {
   /** Where it was seen: "nebula#2419", or "own". */
   readonly source: string;
   readonly edits: readonly Edit[];
-  /** Made so in the tree that it is compared with too: a bound so low that a run comes to it. They break no promise. */
+  /**
+   * Made so in the tree that it is compared with too: a bound so low that a run comes to it. They break no
+   * promise.
+   */
   readonly conditions?: readonly Edit[];
   /** In this order, until one fails; what is not named is not asked. */
   readonly checks: readonly CheckName[];

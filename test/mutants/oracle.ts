@@ -1,4 +1,6 @@
-/** Which promise of the simulator a violation speaks of: the text that oracles write, without its particulars. */
+/**
+ * Which promise of the simulator a violation speaks of: the text that oracles write, without its particulars.
+ */
 
 const NAMED =
   /^(?:R\d+|INVARIANT|FENCE|LEDGER|EFFECTS|LIN|ONCE|APART|WHOLE|COUNT|RAN|OUTPUT|[a-z][a-z -]+ safety|log matching|leader completeness|durable majority|disruption)(?=:)/;

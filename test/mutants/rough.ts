@@ -1,7 +1,8 @@
 /**
- * The simulator's seeds for hunting mutants: the same clusters, with more of what is rare there. Disks fill, rot, get lost, fail to sync and lose
- * power around it, replicas end in every way, leaders lose the bus and still answer whom they reach. Logs are compacted every
- * few entries, so that snapshots travel, and many clients look on.
+ * The simulator's seeds for hunting mutants: the same clusters, with more of what is rare there. Disks fill,
+ * rot, get lost, fail to sync and lose power around it, replicas end in every way, leaders lose the bus and
+ * still answer whom they reach. Logs are compacted every few entries, so that snapshots travel, and many
+ * clients look on.
  */
 import { prng } from '../../src/lib/prng.ts';
 import type { Fault, FaultKind, SimOptions } from '../sim/options.ts';

@@ -1,6 +1,7 @@
 /**
- * Runs inside a copy: seeds `--from N --count N` of one `--length`, one after the other, until one breaks a promise. Each is a
- * line of JSON on the standard output. Without `--as-drawn` it adds rare faults ({@link roughen}).
+ * Runs inside a copy: seeds `--from N --count N` of one `--length`, one after the other, until one breaks a
+ * promise. Each is a line of JSON on the standard output. Without `--as-drawn` it adds rare faults
+ * ({@link roughen}).
  */
 import { parseArgs } from 'node:util';
 import { drawOptions, isLength, type Length } from '../sim/options.ts';

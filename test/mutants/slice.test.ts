@@ -1,4 +1,7 @@
-/** The hunt itself, on a few mutants that are caught soon: one check of each kind says yes, and no where there is nothing to catch. */
+/**
+ * The hunt itself, on a few mutants that are caught soon: one check of each kind says yes, and no where there
+ * is nothing to catch.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mutants } from './catalogue.ts';
 import { Baseline, hunt } from './hunt.ts';

@@ -1,4 +1,7 @@
-/** Copies of what the checks need, outside the repository: one as it is, and from that one for each mutant, with its edits applied. */
+/**
+ * Copies of what the checks need, outside the repository: one as it is, and from that one for each mutant,
+ * with its edits applied.
+ */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * `npm run verify:python` checks Python files with ruff, for Python 3.8, and those in src and cluster also with strict mypy. Its first run
- * installs the versions in requirements.txt from PyPI into ~/.cache/baton-tests, which needs Python 3.10 or later with `venv`.
+ * `npm run verify:python` checks Python files with ruff, for Python 3.8, and those in src and cluster also
+ * with strict mypy. Its first run installs the versions in requirements.txt from PyPI into
+ * ~/.cache/baton-tests, which needs Python 3.10 or later with `venv`.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

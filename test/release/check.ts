@@ -1,6 +1,7 @@
 /**
- * `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy, with their last results and the changes since
- * then. Exit code 1: a part has not passed on this code, nor since the version's candidate (candidate.json).
+ * `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy, with their last
+ * results and the changes since then. Exit code 1: a part has not passed on this code, nor since the
+ * version's candidate (candidate.json).
  */
 import { changesSince, isCommit } from '../../cluster/commit.ts';
 import { packageRoot } from '../../src/hosting/package-root.ts';

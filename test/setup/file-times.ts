@@ -1,4 +1,7 @@
-/** A reporter that stores the seconds of each test file in `.test-results/system-times.json`, and prints the slowest. */
+/**
+ * A reporter that stores the seconds of each test file in `.test-results/system-times.json`, and prints the
+ * slowest.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';

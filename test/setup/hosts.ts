@@ -1,4 +1,7 @@
-/** Hosts of `baton host` on this machine: each has a directory and a loopback address, and runs with `--no-systemd`. */
+/**
+ * Hosts of `baton host` on this machine: each has a directory and a loopback address, and runs with
+ * `--no-systemd`.
+ */
 import { randomInt } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

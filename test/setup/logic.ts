@@ -1,8 +1,8 @@
 /**
  * Prepares a process that the files of the logic tests share.
  *
- * A file must restore the globals that it changes. Logic tests set no timeout, because their steps are bounded. A call of `expect` is slow,
- * so use `node:assert` in a hot loop.
+ * A file must restore the globals that it changes. Logic tests set no timeout, because their steps are
+ * bounded. A call of `expect` is slow, so use `node:assert` in a hot loop.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawnSync } from 'node:child_process';
@@ -13,7 +13,8 @@ import { afterAll, vi } from 'vitest';
 import { findOnPath } from '../../src/os/machine.ts';
 import { PolledFiles } from '../../src/os/polled-files.ts';
 
-// Both last until the process ends, and would slow down all later files: the polls of certificates, and the hook on every promise.
+// Both last until the process ends, and would slow down all later files: the polls of certificates, and the
+// hook on every promise.
 const polls = vi.spyOn(PolledFiles.prototype, 'poll');
 const storages = vi.spyOn(AsyncLocalStorage.prototype, 'run');
 afterAll(() => {

@@ -1,13 +1,17 @@
 /**
- * Reads commands from the manual, so that tests run what users copy. Most of those tests are too slow for the gate. So a test can read only a
- * section that is listed here, and test/unit/docs/links.test.ts checks in the gate that each one exists and has its blocks.
+ * Reads commands from the manual, so that tests run what users copy. Most of those tests are too slow for the
+ * gate. So a test can read only a section that is listed here, and test/unit/docs/links.test.ts checks in the
+ * gate that each one exists and has its blocks.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 
-/** By page and heading, the languages of the section's code blocks. Blocks in other languages are ignored. No heading may repeat. */
+/**
+ * By page and heading, the languages of the section's code blocks. Blocks in other languages are ignored. No
+ * heading may repeat.
+ */
 const SECTIONS = {
   'docs/functions/data.md': { 'Back up a volume': 'sh', 'Restore a volume': 'sh sh' },
   'docs/functions/domains.md': {
@@ -83,7 +87,10 @@ export const readPage = (page: string): string => readFileSync(join(packageRoot(
 /** The text from each heading to the next one of any level. */
 const sectionsOf = (markdown: string): string[] => markdown.split(/^##+ /m).slice(1);
 
-/** The code blocks below a heading, without those of its subsections. It fails unless they have exactly these languages. */
+/**
+ * The code blocks below a heading, without those of its subsections. It fails unless they have exactly these
+ * languages.
+ */
 export function blocksIn(markdown: string, heading: string, languages: string): string[] {
   const sections = sectionsOf(markdown).filter((text) => text.startsWith(`${heading}\n`));
   assert.equal(sections.length, 1, `the page has the heading "${heading}" ${sections.length} times`);

@@ -1,4 +1,6 @@
-/** Gets the NATS server of `npm test` before the first test, so that a download or a build shows its progress. */
+/**
+ * Gets the NATS server of `npm test` before the first test, so that a download or a build shows its progress.
+ */
 import { provision } from '../../src/hosting/provision/provision.ts';
 import { tools } from '../../src/hosting/provision/tools.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';

@@ -1,7 +1,7 @@
 /**
- * The last result of each part of a long test command, with the commit and the Node that it ran on. Each part has a file of its own, so
- * shards can run at the same time, and the folders of several machines can be copied into one. Passes on committed code also go into
- * the repository (passes.ts).
+ * The last result of each part of a long test command, with the commit and the Node that it ran on. Each part
+ * has a file of its own, so shards can run at the same time, and the folders of several machines can be
+ * copied into one. Passes on committed code also go into the repository (passes.ts).
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,7 +12,10 @@ import { readPasses, writePass, type Pass } from './passes.ts';
 export const CANDIDATE_FILE = 'test/release/candidate.json';
 
 export interface Outcome extends Pick<Pass, 'seconds' | 'skippedTests' | 'seed'> {
-  /** `unfinished`: a run selected the part, and was interrupted. `skipped`: this machine could run none of its tests. */
+  /**
+   * `unfinished`: a run selected the part, and was interrupted. `skipped`: this machine could run none of its
+   * tests.
+   */
   readonly state: 'passed' | 'FAILED' | 'skipped' | 'unfinished';
 }
 
@@ -47,7 +50,10 @@ export class PartResults {
     return { state: 'passed', ...pass };
   }
 
-  /** The seed of a run that has not passed. The next run repeats it, so that another seed does not hide the failure. */
+  /**
+   * The seed of a run that has not passed. The next run repeats it, so that another seed does not hide the
+   * failure.
+   */
   openSeed(part: string): number | undefined {
     const result = this.read(part);
     return result?.state === 'passed' ? undefined : result?.seed;
@@ -66,7 +72,10 @@ export class PartResults {
       await writePass(this.#checkout, `${this.#tier}/${part}`, state === 'passed' ? run : undefined);
   }
 
-  /** The commit on which this version's complete run began. After a fix, only the parts that it can affect are repeated. */
+  /**
+   * The commit on which this version's complete run began. After a fix, only the parts that it can affect are
+   * repeated.
+   */
   candidate(): string | undefined {
     const read = (file: string): { readonly version?: string; readonly commit?: string } => {
       const path = join(this.#checkout, file);

@@ -1,7 +1,9 @@
 /**
- * The committed list of the long parts' last passes, which a fresh clone can check. Only the runner writes it.
+ * The committed list of the long parts' last passes, which a fresh clone can check. Only the runner writes
+ * it.
  *
- * A failure removes a pass. A pass stays valid after commits that change only the changelog or the developers' documents.
+ * A failure removes a pass. A pass stays valid after commits that change only the changelog or the
+ * developers' documents.
  */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,6 @@
-/** `vi.waitFor` gives up after one second, which a busy machine exceeds, and Vitest has no setting for that. */
+/**
+ * `vi.waitFor` gives up after one second, which a busy machine exceeds, and Vitest has no setting for that.
+ */
 import { vi } from 'vitest';
 
 const TIMEOUT_MS = 30_000;

@@ -1,6 +1,7 @@
 /**
- * Files that run at the same time get separate ports: a port is free while its process is stopped, and another file could take it.
- * Two checkouts can run their tests at once if each has its own `BATON_TEST_PORTS`.
+ * Files that run at the same time get separate ports: a port is free while its process is stopped, and
+ * another file could take it. Two checkouts can run their tests at once if each has its own
+ * `BATON_TEST_PORTS`.
  *
  * The default is 10000-19999.
  */

@@ -1,4 +1,7 @@
-/** Vitest's minimal reporter prints nothing before a failure or the end, so this one adds a few lines of progress. */
+/**
+ * Vitest's minimal reporter prints nothing before a failure or the end, so this one adds a few lines of
+ * progress.
+ */
 import type { Reporter, TestSpecification } from 'vitest/node';
 
 const EVERY_MS = 30_000;

@@ -1,6 +1,7 @@
 /**
- * A reporter that fails the run if a test of jails, images or the database was skipped. Most of them ask baton itself whether jails work, so a bug there
- * would skip them all. `.ci/run` adds it on machines that can run them.
+ * A reporter that fails the run if a test of jails, images or the database was skipped. Most of them ask
+ * baton itself whether jails work, so a bug there would skip them all. `.ci/run` adds it on machines that can
+ * run them.
  */
 import { relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';

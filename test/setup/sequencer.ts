@@ -1,4 +1,7 @@
-/** Runs the logic tests folder by folder. V8 discards optimized code when it lies unused, or meets the objects of other tests. */
+/**
+ * Runs the logic tests folder by folder. V8 discards optimized code when it lies unused, or meets the objects
+ * of other tests.
+ */
 import { relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 

@@ -1,4 +1,7 @@
-/** The directory of the cluster that several files share. The first file starts it (`sharedCluster` in test/e2e/shared.ts); it stops here. */
+/**
+ * The directory of the cluster that several files share. The first file starts it (`sharedCluster` in
+ * test/e2e/shared.ts); it stops here.
+ */
 import type { TestProject } from 'vitest/node';
 import { TestCluster } from '../e2e/harness.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Lets Node import TypeScript in the logic tests, which costs a fraction of the CPU that Vite's module runner needs.
- * https://nodejs.org/api/module.html#customization-hooks
+ * Lets Node import TypeScript in the logic tests, which costs a fraction of the CPU that Vite's module runner
+ * needs. https://nodejs.org/api/module.html#customization-hooks
  */
 import { readFileSync } from 'node:fs';
 import module from 'node:module';

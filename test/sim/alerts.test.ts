@@ -13,7 +13,10 @@ import { gistOf, type JsonMessage } from '../upkeep/webhook.ts';
 import { CallCluster } from './calls/cluster.ts';
 import { CanaryRun } from './canaries.ts';
 
-/** Call it before the cluster runs. @returns the gists of the messages to `chat`; any other receiver refuses */
+/**
+ * Call it before the cluster runs.
+ * @returns the gists of the messages to `chat`; any other receiver refuses
+ */
 function receive({ world }: CallCluster): string[] {
   const gists: string[] = [];
   world.callWebhook = (url, payload) => {

@@ -1,4 +1,6 @@
-/** Replicas whose main thread is blocked, as by a large table, a garbage collection or a library that loads. */
+/**
+ * Replicas whose main thread is blocked, as by a large table, a garbage collection or a library that loads.
+ */
 import { describe, expect, it } from 'vitest';
 import { controlPlaneDefaults } from '../../src/control-plane/config.ts';
 import { replicaId } from '../../src/lib/ids.ts';

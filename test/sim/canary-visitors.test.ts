@@ -39,7 +39,10 @@ function shop(seed: number, hasFile = (revision: number, path: string) => path =
   return { run, browsers: [1, 2, 3].map(() => new Browser(run)) };
 }
 
-/** Repeats a round of requests. @returns the canary's result, and the statuses of the rounds that ended before it */
+/**
+ * Repeats a round of requests.
+ * @returns the canary's result, and the statuses of the rounds that ended before it
+ */
 async function untilVerdict(run: CanaryRun, round: () => Promise<number[]>[]) {
   const statuses = new Set<number>();
   for (let count = 0; count < 400; count++) {

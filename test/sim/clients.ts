@@ -23,7 +23,10 @@ export interface Updated {
   readonly updates: Updates;
   /** 0: it scales to zero after a second. */
   readonly min: number;
-  /** The last update that each incarnation of a data plane followed when it was acknowledged; it never goes back behind that. */
+  /**
+   * The last update that each incarnation of a data plane followed when it was acknowledged; it never goes
+   * back behind that.
+   */
   readonly followed: Map<SimProcess, number>;
   /** By data plane: the last update whose reply did not name it as a laggard. */
   readonly confirmed: Map<string, number>;
@@ -126,7 +129,10 @@ export class Clients {
     }
   }
 
-  /** Without one, the reply may come early, and the last good revision may return (RT8). The reply itself is no evidence. */
+  /**
+   * Without one, the reply may come early, and the last good revision may return (RT8). The reply itself is
+   * no evidence.
+   */
   #hadUsableWorker(update: Update, tookMs: number): boolean {
     if (update.kind === 'deploy' && update.cannotStart) return false;
     const ms = tookMs + REGISTER_MS;
@@ -210,13 +216,16 @@ export class Clients {
   /** The last update that a request through it must take account of. */
   #followedBy({ id, plane, process }: SimDataPlane, { followed, confirmed }: Updated): number {
     const own = (process === undefined ? undefined : followed.get(process)) ?? 0;
-    // Began from its file and nobody has led since, or out of reach for so long that the leader confirmed without it: it was no
-    // live one then, and knows no better.
+    // Began from its file and nobody has led since, or out of reach for so long that the leader confirmed
+    // without it: it was no live one then, and knows no better.
     const isHeard = plane?.isConfirmed === true && this.#world.isWithinReach(id, REACH_MS);
     return Math.max(own, isHeard ? (confirmed.get(id) ?? 0) : 0);
   }
 
-  /** R8: once a data plane has had the leader's tables after a reply, it does not matter whether the reply named it. */
+  /**
+   * R8: once a data plane has had the leader's tables after a reply, it does not matter whether the reply
+   * named it.
+   */
   #bindingFor({ process }: SimDataPlane, { binding }: Updated): number {
     const connectedMs = (process && this.#world.connectedMs.get(process)) ?? 0;
     return binding !== undefined && connectedMs > binding.atMs ? binding.number : 0;

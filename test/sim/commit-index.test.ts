@@ -1,7 +1,7 @@
 /**
- * A deposed leader wakes up to everything that its successors have sent meanwhile: the new term, and entries, already committed, in
- * place of its own that lost. All of it is one save, and power goes at every moment of it. What it calls committed afterwards must
- * be what the others committed, so that it can go on with them.
+ * A deposed leader wakes up to everything that its successors have sent meanwhile: the new term, and entries,
+ * already committed, in place of its own that lost. All of it is one save, and power goes at every moment of
+ * it. What it calls committed afterwards must be what the others committed, so that it can go on with them.
  */
 import { documentToWire } from '../../src/api/resources/documents/document.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../../src/api/resources/documents/spec.ts';
@@ -50,7 +50,10 @@ async function startCluster(seed: number): Promise<{ world: World; oracles: Orac
   return { world, oracles };
 }
 
-/** @returns the leader of before, stopped, with an entry that nobody else has, and a successor's messages waiting for it */
+/**
+ * @returns the leader of before, stopped, with an entry that nobody else has, and a successor's messages
+ *   waiting for it
+ */
 async function depose(world: World): Promise<SimReplica> {
   const deposed = world.leader();
   if (deposed === undefined) throw new Error('nobody leads');
@@ -67,7 +70,8 @@ async function depose(world: World): Promise<SimReplica> {
   deposed.process?.pause();
   for (const other of others) world.network.join(deposed.id, other.id);
   await until(world, 'a successor', () => others.includes(world.leader() ?? deposed));
-  // Until a peer replies, a leader sends it only the term's first entry. The next leader's first append has the commit index for it.
+  // Until a peer replies, a leader sends it only the term's first entry. The next leader's first append has
+  // the commit index for it.
   const next = others.find((replica) => replica !== world.leader()) as SimReplica;
   await world.scheduler.runUntil(world.nowMs + HEARTBEATS_MS);
   void world.leader()?.controlPlane?.transferLeadership(replicaId(next.id));
@@ -83,7 +87,10 @@ async function depose(world: World): Promise<SimReplica> {
   return deposed;
 }
 
-/** The save in which power was lost told of a new term, of other entries, and of their commitment, all at once. */
+/**
+ * The save in which power was lost told of a new term, of other entries, and of their commitment, all at
+ * once.
+ */
 const toldAll = ({ disk: { log, unsettled } }: SimReplica): boolean =>
   unsettled.some(
     ({ hardState, entries: [first] }) =>

@@ -1,4 +1,7 @@
-/** Finds the connected data planes, for R8: their reports show that they have both tables of a leader whose reconstruction has ended. */
+/**
+ * Finds the connected data planes, for R8: their reports show that they have both tables of a leader whose
+ * reconstruction has ended.
+ */
 import type { Beacon } from '../../src/core/model/messages/broadcast.ts';
 import type { DataPlaneReport } from '../../src/core/model/messages/data-plane-report.ts';
 import { compareFence } from '../../src/core/model/fence.ts';

@@ -1,4 +1,7 @@
-/** The replicas' log is replaced under running workers and data planes (docs/internals/adr/0030-replaced-history.md). */
+/**
+ * The replicas' log is replaced under running workers and data planes
+ * (docs/internals/adr/0030-replaced-history.md).
+ */
 import { expect, it } from 'vitest';
 import { DISASTERS, Run, simulateDisaster, type Disaster } from './disasters.ts';
 

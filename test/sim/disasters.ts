@@ -1,6 +1,7 @@
 /**
- * Faults that replace the replicas' log while workers and data planes keep their state. They break Raft's own guarantees, so they run apart
- * from the nemesis and its oracles. Throughout, a request must get its own function's answer or an error; afterwards, the cluster must serve.
+ * Faults that replace the replicas' log while workers and data planes keep their state. They break Raft's own
+ * guarantees, so they run apart from the nemesis and its oracles. Throughout, a request must get its own
+ * function's answer or an error; afterwards, the cluster must serve.
  *
  * The faults are a restore, two recoveries, a snapshot, unequal copies and another cluster name.
  */
@@ -86,7 +87,9 @@ export class Run {
       if (member !== undefined && this.#random.below(2) === 0) this.#cut(member.id);
   }
 
-  /** Assigns the log indexes again that lost revisions had, and demands right answers from every data plane. */
+  /**
+   * Assigns the log indexes again that lost revisions had, and demands right answers from every data plane.
+   */
   async check(): Promise<void> {
     await this.deploy('epsilon');
     await this.deploy('beta');
@@ -102,7 +105,10 @@ export class Run {
     if (this.#random.below(3) === 0) this.#restartOthers();
   }
 
-  /** A majority is recovered, but one of them from a later copy. There is no leader until that one has the same copy. */
+  /**
+   * A majority is recovered, but one of them from a later copy. There is no leader until that one has the
+   * same copy.
+   */
   async recoverUnequal(): Promise<void> {
     const { world } = this;
     world.hasUnequalCopies = true;
@@ -151,7 +157,10 @@ export class Run {
     await this.#untilEqual();
   }
 
-  /** A backup, a new bootstrap that has been through `moreTerms` more terms than the old cluster, and a restore. */
+  /**
+   * A backup, a new bootstrap that has been through `moreTerms` more terms than the old cluster, and a
+   * restore.
+   */
   async restore(moreTerms: number): Promise<void> {
     const { controlPlane, disk } = await this.#leader();
     const entries = await this.#done(backupOf(controlPlane));
@@ -171,7 +180,10 @@ export class Run {
     await this.#startReplicas(undefined, 1);
   }
 
-  /** Each deployment has a version of its own. Functions with a concurrency limit make data planes forward requests. */
+  /**
+   * Each deployment has a version of its own. Functions with a concurrency limit make data planes forward
+   * requests.
+   */
   async deploy(name: string): Promise<void> {
     const version = `${name} ${++this.#requests}`;
     const keys = { env: { VERSION: version }, min: 1, concurrency: name.length % 2, queueTimeoutMs: 3_000 };

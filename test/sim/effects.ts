@@ -1,8 +1,9 @@
 /**
- * The check of effects (chaos/verifiers/effects.ts) in a simulated cluster: its functions, their sandboxes, and callers aimed at the
- * faults.
+ * The check of effects (chaos/verifiers/effects.ts) in a simulated cluster: its functions, their sandboxes,
+ * and callers aimed at the faults.
  *
- * Wherever this check applies, workers and data planes also pause for up to 10 s, and requests wait in their sockets.
+ * Wherever this check applies, workers and data planes also pause for up to 10 s, and requests wait in their
+ * sockets.
  */
 import { KeyCallers, type KeyResponse, type SendKeyRequest } from '../../chaos/effects/callers.ts';
 import { KeyStore } from '../../chaos/effects/store.ts';
@@ -104,7 +105,10 @@ export class EffectsWorkload {
       );
     });
 
-  /** Only the end of its sandbox stops a run: a closed connection or a dead data plane does not. A paused worker delays it, as with TLS. */
+  /**
+   * Only the end of its sandbox stops a run: a closed connection or a dead data plane does not. A paused
+   * worker delays it, as with TLS.
+   */
   #serve({ address, method, target, body }: UpstreamRequest): Scripted {
     const { served } = this.#world.sandboxes;
     const worker = served.get(address)?.process;

@@ -1,10 +1,13 @@
 /**
- * Faults that hit all processes of a host in the same instant. Host n has replica n, worker n and data plane n.
+ * Faults that hit all processes of a host in the same instant. Host n has replica n, worker n and data plane
+ * n.
  *
- *   HOST  while one host is lost and nothing else fails, the others serve every function again before its repair.
+ *   HOST  while one host is lost and nothing else fails, the others serve every function again before its
+ *         repair.
  *
- * That oracle applies to odd seeds: a request that reaches a sound host 5 s after the loss of another is served within 3 s. With an even
- * seed, single processes fail meanwhile. NATS servers are not modelled, so a broken link is not bypassed.
+ * That oracle applies to odd seeds: a request that reaches a sound host 5 s after the loss of another is
+ * served within 3 s. With an even seed, single processes fail meanwhile. NATS servers are not modelled, so a
+ * broken link is not bypassed.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import type { Clients } from './clients.ts';
@@ -43,7 +46,9 @@ export class HostFaults {
     );
   }
 
-  /** Half of the faults aim at the leader's host, and half outlast every timeout. False: there are no hosts. */
+  /**
+   * Half of the faults aim at the leader's host, and half outlast every timeout. False: there are no hosts.
+   */
   strike(kind: HostFaultKind, random: Prng): boolean {
     const world = this.#world;
     const hosts = shuffled(this.#hosts, random);

@@ -1,4 +1,7 @@
-/** A user whose function rests at scale zero between its changes, and whose first start may fail. The clients' check of R8 judges it. */
+/**
+ * A user whose function rests at scale zero between its changes, and whose first start may fail. The clients'
+ * check of R8 judges it.
+ */
 import type { Prng } from '../../src/lib/prng.ts';
 import { newFunction, type Clients, type Updated } from './clients.ts';
 import type { Update } from './updates.ts';

@@ -1,4 +1,7 @@
-/** Keys, vouchers and rate limits with the real roles: over failovers, restarts from the table file, and several data planes. */
+/**
+ * Keys, vouchers and rate limits with the real roles: over failovers, restarts from the table file, and
+ * several data planes.
+ */
 import { describe, expect, it } from 'vitest';
 import { writtenToWire } from '../../src/api/resources/documents/document.ts';
 import { isBatonError } from '../../src/lib/errors.ts';
@@ -46,7 +49,10 @@ class Cluster {
     await this.world.scheduler.runUntil(this.world.nowMs + ms);
   }
 
-  /** Repeats the request under one id until it is acknowledged. @param killAfterMs the first leader is killed this long after it received it */
+  /**
+   * Repeats the request under one id until it is acknowledged.
+   * @param killAfterMs the first leader is killed this long after it received it
+   */
   async mutate<Reply>(
     send: (service: Service, requestId: string) => Promise<Reply>,
     killAfterMs?: number,

@@ -1,7 +1,7 @@
 /**
- * What Raft promises about logs, looked at as they become durable (Ongaro's thesis, figure 3.2): leaders append only, log
- * matching, leader completeness; votes and commit indexes that are never taken back, and nothing called committed before it is on a
- * majority's disks. What messages promise: message-oracle.ts.
+ * What Raft promises about logs, looked at as they become durable (Ongaro's thesis, figure 3.2): leaders
+ * append only, log matching, leader completeness; votes and commit indexes that are never taken back, and
+ * nothing called committed before it is on a majority's disks. What messages promise: message-oracle.ts.
  */
 import { votersOf } from '../../src/core/raft/membership.ts';
 import { crc32c } from '../../src/lib/crc32c.ts';
@@ -26,7 +26,9 @@ export class LogOracle {
   readonly #world: World;
   /** By "index/term": the same everywhere (log matching). */
   readonly #entries = new Map<string, KnownEntry>();
-  /** By index: the term of the committed entry, and the earliest term in which it was seen to be committed. */
+  /**
+   * By index: the term of the committed entry, and the earliest term in which it was seen to be committed.
+   */
   readonly #committed = new Map<number, { readonly term: number; readonly inTerm: number }>();
   readonly #promised = new Map<string, Promised>();
   /** The last term that each has led. */
@@ -65,7 +67,10 @@ export class LogOracle {
     this.#led.delete(replica.id);
   }
 
-  /** Leader append-only: in the term that it leads it replaces nothing of its log, and takes nobody's in its place. */
+  /**
+   * Leader append-only: in the term that it leads it replaces nothing of its log, and takes nobody's in its
+   * place.
+   */
   #appendsOnly({ id }: SimReplica, { hardState, entries, snapshot }: SaveBatch, before: DurableLog): void {
     const term = hardState?.term ?? before.term;
     if (this.#led.get(id) !== term) return;
@@ -155,8 +160,8 @@ export class LogOracle {
   }
 
   /**
-   * What is called committed has been on the disks of a majority, with the term that its speaker has there, and is what whoever
-   * leads later must have.
+   * What is called committed has been on the disks of a majority, with the term that its speaker has there,
+   * and is what whoever leads later must have.
    */
   onCommitShown(id: string, commit: number, term: number | undefined, inTerm: number): void {
     if (commit <= this.#shownCommit) return;

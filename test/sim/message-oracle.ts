@@ -1,6 +1,7 @@
 /**
- * What a Raft message promises, looked at as it leaves: one vote a term, whatever has become of the voter's disk; nothing said
- * before it is on the sender's disk, as the leader has it; nothing called committed before it is on a majority's.
+ * What a Raft message promises, looked at as it leaves: one vote a term, whatever has become of the voter's
+ * disk; nothing said before it is on the sender's disk, as the leader has it; nothing called committed before
+ * it is on a majority's.
  */
 import type { LogEntry, RaftMessage } from '../../src/core/raft/types.ts';
 import type { LogOracle } from './log-oracle.ts';

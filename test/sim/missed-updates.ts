@@ -1,6 +1,6 @@
 /**
- * A history that random faults seldom produce: a data plane misses some updates, the revision that it knows keeps a sandbox, and the last
- * update cannot start. The clients' usual check of R8 judges it.
+ * A history that random faults seldom produce: a data plane misses some updates, the revision that it knows
+ * keeps a sandbox, and the last update cannot start. The clients' usual check of R8 judges it.
  */
 import type { Prng } from '../../src/lib/prng.ts';
 import { newFunction, type Clients, type Updated } from './clients.ts';

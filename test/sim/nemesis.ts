@@ -1,4 +1,7 @@
-/** Carries the schedule of faults out; each ends by itself, so that no run drowns, and never takes more than a minority's disks. */
+/**
+ * Carries the schedule of faults out; each ends by itself, so that no run drowns, and never takes more than a
+ * minority's disks.
+ */
 import { explain } from '../../src/lib/errors.ts';
 import { prng, type Prng } from '../../src/lib/prng.ts';
 import { HostFaults } from './host-faults.ts';
@@ -18,7 +21,10 @@ export class Nemesis {
   readonly hosts: HostFaults;
   leaderCrashes = 0;
   running = true;
-  /** With more than a minority without a vote there is no quorum, by design: one at a time. True: the disk is lost next. */
+  /**
+   * With more than a minority without a vote there is no quorum, by design: one at a time. True: the disk is
+   * lost next.
+   */
   mayLoseDisk: (replica: Replica) => boolean = () =>
     this.#world.replicas.every(
       ({ process, controlPlane }) =>
@@ -324,7 +330,9 @@ export class Nemesis {
     return true;
   }
 
-  /** A write that the disk could not take: the replica must end, and count on nothing of it when it is back. */
+  /**
+   * A write that the disk could not take: the replica must end, and count on nothing of it when it is back.
+   */
   #failSync(): boolean {
     const replica = this.#pick(this.#world.alive(this.#world.replicas));
     if (replica === undefined) return false;

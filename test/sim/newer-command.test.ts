@@ -1,4 +1,7 @@
-/** A log that holds a command of a newer version: whoever does not know it stops, because to skip it would fork the state. */
+/**
+ * A log that holds a command of a newer version: whoever does not know it stops, because to skip it would
+ * fork the state.
+ */
 import { expect, it } from 'vitest';
 import { drawOptions } from './options.ts';
 import { World } from './world.ts';

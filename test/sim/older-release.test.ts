@@ -1,4 +1,7 @@
-/** Strangers repeat the messages of real processes with another version. One before the last release is refused. */
+/**
+ * Strangers repeat the messages of real processes with another version. One before the last release is
+ * refused.
+ */
 import { expect, it } from 'vitest';
 import { OLDEST_PEER_VERSION } from '../../src/core/model/capabilities.ts';
 import {

@@ -1,18 +1,25 @@
 /**
- * The oracles of the simulator: conditions that must hold at every moment, or once everything has settled. Some are checked in
- * log-oracle.ts, message-oracle.ts, sim-disk.ts and the clients.
+ * The oracles of the simulator: conditions that must hold at every moment, or once everything has settled.
+ * Some are checked in log-oracle.ts, message-oracle.ts, sim-disk.ts and the clients.
  *
- *   election safety       there is at most one leader a term, and one vote per replica and term, even after a lost disk
+ *   election safety       there is at most one leader a term, and one vote per replica and term, even after a
+ *                         lost disk
  *   log matching          as in the Raft paper, like leader append-only and leader completeness
  *   restart               term, vote and commit index never go back on a disk that was not lost
  *   state-machine safety  all replicas have the same state hash at the same applied index
- *   persist before reply  votes and acknowledgements are on disk before they are sent, and committed entries are on a majority of disks
- *   durability            acknowledged data survives a restart, and a damaged directory is never taken for an empty one
- *   FENCE                 no lower fence is accepted, by replicas and workers across restarts, and by data planes within an incarnation
- *   INVARIANT             at each beacon, the leader's indexes match its tables, and the rules of src/core/leader/invariants.ts hold
+ *   persist before reply  votes and acknowledgements are on disk before they are sent, and committed entries
+ *                         are on a majority of disks
+ *   durability            acknowledged data survives a restart, and a damaged directory is never taken for an
+ *                         empty one
+ *   FENCE                 no lower fence is accepted, by replicas and workers across restarts, and by data
+ *                         planes within an incarnation
+ *   INVARIANT             at each beacon, the leader's indexes match its tables, and the rules of
+ *                         src/core/leader/invariants.ts hold
  *   LEDGER                each waiting caller gets exactly one response
- *   EFFECTS               in long runs and those of hosts, the effects of each request agree with its response (effects.ts)
- *   LIN                   the clients' history is linearizable (Wing-Gong/Lowe, per function). A violation is drawn as SVG
+ *   EFFECTS               in long runs and those of hosts, the effects of each request agree with its
+ *                         response (effects.ts)
+ *   LIN                   the clients' history is linearizable (Wing-Gong/Lowe, per function). A violation is
+ *                         drawn as SVG
  *
  * The recovery properties R1, R3 and R5 to R8 (test/property/recovery/recovery.test.ts) are checked too.
  */
@@ -106,7 +113,10 @@ export class Oracles {
     }
   }
 
-  /** FENCE: replicas across restarts, data planes within each incarnation; workers are seen where they write it down (world.ts). */
+  /**
+   * FENCE: replicas across restarts, data planes within each incarnation; workers are seen where they write
+   * it down (world.ts).
+   */
   #witness(kind: 'beacon' | 'report', from: string, payload: Uint8Array): void {
     if (kind === 'beacon') {
       const beacon = decodeBeacon(payload);
@@ -132,7 +142,10 @@ export class Oracles {
     for (const replica of this.#world.replicas) this.#holds(replica);
   }
 
-  /** State-machine safety: the same index gives the same state on every replica. Looked at whenever one says something. */
+  /**
+   * State-machine safety: the same index gives the same state on every replica. Looked at whenever one says
+   * something.
+   */
   #holds({ id, process, controlPlane }: SimReplica): void {
     if (process?.alive !== true || controlPlane?.isReady() !== true) return;
     const applied = controlPlane.appliedIndex();

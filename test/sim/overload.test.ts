@@ -1,4 +1,6 @@
-/** Overload on workers with one core each. The chaos scenario `overload` does the same with real sandboxes. */
+/**
+ * Overload on workers with one core each. The chaos scenario `overload` does the same with real sandboxes.
+ */
 import { describe, expect, it } from 'vitest';
 import { IMPATIENT, Shop, type Offered } from './load/shop.ts';
 

@@ -1,4 +1,7 @@
-/** What a replica tells registrars is judged: a code that the registry has no reason for passes for no lost answer. */
+/**
+ * What a replica tells registrars is judged: a code that the registry has no reason for passes for no lost
+ * answer.
+ */
 import { expect, it } from 'vitest';
 import { BatonError, type ErrorCode } from '../../src/lib/errors.ts';
 import { ARTIFACT } from './clients.ts';

@@ -1,4 +1,7 @@
-/** Clients that register, delete and read the same few names through every replica; what they saw must fit one copy. */
+/**
+ * Clients that register, delete and read the same few names through every replica; what they saw must fit one
+ * copy.
+ */
 import { checkLinearizable } from '../../chaos/verifiers/linearizability.ts';
 import {
   label,
@@ -26,7 +29,10 @@ const ATTEMPT_MS = 2_500;
 const MAX_ATTEMPTS = 6;
 const MAX_EXPLORED = 400_000;
 
-/** A single call that ends so did nothing (ErrorCode), and may be made again: nobody but the replica that was asked had it. */
+/**
+ * A single call that ends so did nothing (ErrorCode), and may be made again: nobody but the replica that was
+ * asked had it.
+ */
 const DENIES: ReadonlySet<ErrorCode> = new Set(['no-leader', 'not-leader']);
 
 export class Registrars {

@@ -1,8 +1,10 @@
 /**
- * One run: boot, a safety phase under faults, a liveness phase in which a majority alone is healed, then everything.
+ * One run: boot, a safety phase under faults, a liveness phase in which a majority alone is healed, then
+ * everything.
  *
- * In the liveness phase, the majority must elect a leader, commit and serve in bounded time. At the end, all views must agree. A run
- * without a killed leader fails as vacuous, as does a long one with fewer than 50 faults, 3 leader changes or 300 checked operations.
+ * In the liveness phase, the majority must elect a leader, commit and serve in bounded time. At the end, all
+ * views must agree. A run without a killed leader fails as vacuous, as does a long one with fewer than 50
+ * faults, 3 leader changes or 300 checked operations.
  */
 import type { FunctionRecord } from '../../src/core/model/function.ts';
 import { explain } from '../../src/lib/errors.ts';
@@ -209,7 +211,10 @@ async function healMajority(world: World, isBroken: () => boolean): Promise<read
   return up;
 }
 
-/** While the rest is down: something new commits for each function, every data plane serves it, and those who are up agree. */
+/**
+ * While the rest is down: something new commits for each function, every data plane serves it, and those who
+ * are up agree.
+ */
 async function demandService(
   world: World,
   oracles: Oracles,

@@ -1,4 +1,6 @@
-/** Secrets in simulated clusters: changes, staged changes and rotations under load, while leaders are killed. */
+/**
+ * Secrets in simulated clusters: changes, staged changes and rotations under load, while leaders are killed.
+ */
 import { expect, it } from 'vitest';
 import { changeSecretsOverFailovers } from './secrets.ts';
 

@@ -1,4 +1,7 @@
-/** One client changes a secret and rotates the key while others call the function. Leaders are killed at random moments of the changes. */
+/**
+ * One client changes a secret and rotates the key while others call the function. Leaders are killed at
+ * random moments of the changes.
+ */
 import type { MutationMethod, RequestOf } from '../../src/api/methods/types.ts';
 import { writtenToWire } from '../../src/api/resources/documents/document.ts';
 import { explain, isBatonError } from '../../src/lib/errors.ts';

@@ -8,9 +8,9 @@ import { rowOf, type Row } from './rows.ts';
 import { simulate } from './run.ts';
 
 /**
- * A simulated cluster throws away much at once and keeps little: with V8's own 16 MiB for what is new the collector has a good part
- * of a share's time. Every processor has a share, and none is left for the collector's threads; where an error came from is asked of
- * the run of its seed alone.
+ * A simulated cluster throws away much at once and keeps little: with V8's own 16 MiB for what is new the
+ * collector has a good part of a share's time. Every processor has a share, and none is left for the
+ * collector's threads; where an error came from is asked of the run of its seed alone.
  */
 const SHARE_FLAGS = ['--max-semi-space-size=64', '--single-threaded-gc', '--stack-trace-limit=0'];
 

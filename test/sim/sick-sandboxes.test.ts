@@ -1,4 +1,7 @@
-/** Sandboxes that run and do not work, behind two data planes. The chaos scenario `sick-sandboxes` does the same with real processes. */
+/**
+ * Sandboxes that run and do not work, behind two data planes. The chaos scenario `sick-sandboxes` does the
+ * same with real processes.
+ */
 import { describe, expect, it } from 'vitest';
 import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { headerOf } from '../../src/data-plane/http/headers.ts';

@@ -1,4 +1,7 @@
-/** Verdicts on peers, on three hosts with a replica, a worker and a data plane each. The chaos scenarios `host-*` use real hosts. */
+/**
+ * Verdicts on peers, on three hosts with a replica, a worker and a data plane each. The chaos scenarios
+ * `host-*` use real hosts.
+ */
 import { assert, describe, expect, it } from 'vitest';
 import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { CallCluster, type Answer, type Sent } from './calls/cluster.ts';

@@ -1,6 +1,7 @@
 /**
- * Core NATS as it behaves: at most once, in order per connection, "no responders" where nobody subscribes, nothing while
- * disconnected; and with the faults that a network adds. Messages cross processes after a delay drawn from the seed.
+ * Core NATS as it behaves: at most once, in order per connection, "no responders" where nobody subscribes,
+ * nothing while disconnected; and with the faults that a network adds. Messages cross processes after a delay
+ * drawn from the seed.
  */
 import { assert } from '../../src/lib/assert.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -48,7 +49,10 @@ export interface Delays {
 /** All processes here are of one version. */
 const NO_WARNINGS = { warn: (_: object, message: string): void => assert(false, message) };
 
-/** Faults multiply, so one message can hold up its link for minutes. After a repair, new messages overtake a longer backlog than this. */
+/**
+ * Faults multiply, so one message can hold up its link for minutes. After a repair, new messages overtake a
+ * longer backlog than this.
+ */
 const HEALED_BACKLOG_MS = 5_000;
 
 interface Subscription {

@@ -1,4 +1,7 @@
-/** The call store of a simulated cluster: the in-memory store behind a network that delays, loses and reorders. */
+/**
+ * The call store of a simulated cluster: the in-memory store behind a network that delays, loses and
+ * reorders.
+ */
 import { MemoryCallStore } from '../../src/adapters/memory-call-store/memory-call-store.ts';
 import { BatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';

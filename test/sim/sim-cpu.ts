@@ -1,5 +1,6 @@
 /**
- * The cores of a simulated worker, which its starts and requests share by weight, and a driver that queues starts as the real one does.
+ * The cores of a simulated worker, which its starts and requests share by weight, and a driver that queues
+ * starts as the real one does.
  *
  * Only overload.test.ts and the tests in load/ use it. Elsewhere, starts and requests need no CPU.
  */

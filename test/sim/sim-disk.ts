@@ -1,6 +1,6 @@
 /**
- * A replica's disk: the production log store on a simulated drive, and a witness beside it that knows what the store has
- * called durable. Whatever a crash does, that must be there when the directory is opened again.
+ * A replica's disk: the production log store on a simulated drive, and a witness beside it that knows what
+ * the store has called durable. Whatever a crash does, that must be there when the directory is opened again.
  */
 import { FileLogStore } from '../../src/adapters/log-file/log-file.ts';
 import { TimedDiskProbe } from '../../src/adapters/system/disk-probe.ts';
@@ -113,7 +113,8 @@ export class WitnessedLogStore implements LogStore {
       disk.log = { identity, ...hardState, snapshot, entries };
       disk.onFound(entries);
     } else if (opened.kind === 'damaged' && !disk.isRotten && disk.log.identity !== undefined) {
-      // Without an identity it was still being created when power went: nobody's yet, and whoever finds it so has no vote.
+      // Without an identity it was still being created when power went: nobody's yet, and whoever finds it so
+      // has no vote.
       this.#violation(`durability: ${opened.what} is damaged, and nothing has rotted`);
     } else if (opened.kind === 'empty' && disk.log.identity !== undefined) {
       this.#violation('durability: the directory is empty, and nobody emptied it');

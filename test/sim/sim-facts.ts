@@ -1,4 +1,7 @@
-/** The facts in the reports of simulated workers and data planes. With them, the leader asks for connection checks. */
+/**
+ * The facts in the reports of simulated workers and data planes. With them, the leader asks for connection
+ * checks.
+ */
 import type { ProcessFacts } from '../../src/core/model/messages/process-info.ts';
 import type { Clock } from '../../src/ports/system.ts';
 

@@ -1,10 +1,11 @@
 /**
- * A disk under virtual time, with the page cache before it. A write is in the cache at once and on the disk after its file's
- * sync; a crash in between keeps any prefix of what was written to a file, cut at any byte and perhaps without one of its sectors,
- * and any prefix of what was done to names, as a journal does. Files are independent of one another: the order between two of them
- * is nobody's promise.
+ * A disk under virtual time, with the page cache before it. A write is in the cache at once and on the disk
+ * after its file's sync; a crash in between keeps any prefix of what was written to a file, cut at any byte
+ * and perhaps without one of its sectors, and any prefix of what was done to names, as a journal does. Files
+ * are independent of one another: the order between two of them is nobody's promise.
  *
- * One crash in three keeps the unsynced cache. After a failed sync, unwritten pages stay in the cache and count as written, as on Linux.
+ * One crash in three keeps the unsynced cache. After a failed sync, unwritten pages stay in the cache and
+ * count as written, as on Linux.
  */
 import { basename, dirname } from 'node:path';
 import type { Prng } from '../../src/lib/prng.ts';
@@ -104,7 +105,10 @@ class Inode {
     this.edits = this.edits.slice(count);
   }
 
-  /** As `commit`, where the drive wrote in an order of its own: a sector of one of these edits did not get there. */
+  /**
+   * As `commit`, where the drive wrote in an order of its own: a sector of one of these edits did not get
+   * there.
+   */
   commitWithHole(count: number, torn: number, random: Prng): void {
     const edit = this.edits[random.below(count + 1)];
     const before = this.#disk.copy();
@@ -113,8 +117,9 @@ class Inode {
   }
 
   /**
-   * A sync that failed: of the first `count` edits `kept` are on the disk, the others in the cache alone, in pages that count as
-   * written. No later sync writes them, and whoever reads the file finds them there until the machine loses power.
+   * A sync that failed: of the first `count` edits `kept` are on the disk, the others in the cache alone, in
+   * pages that count as written. No later sync writes them, and whoever reads the file finds them there until
+   * the machine loses power.
    */
   lose(count: number, kept: number): void {
     for (const edit of this.edits.slice(0, kept)) this.#disk.apply(edit);

@@ -1,4 +1,7 @@
-/** The data plane's listener and its way to sandboxes, without a socket: requests are calls, sandboxes are looked up. */
+/**
+ * The data plane's listener and its way to sandboxes, without a socket: requests are calls, sandboxes are
+ * looked up.
+ */
 import type { ConnectionCheck } from '../../src/core/model/messages/condition.ts';
 import { sourceOf as sourceOfBytes } from '../../src/data-plane/http/byte-source.ts';
 import type { ByteSink, ByteSource } from '../../src/ports/byte-stream.ts';
@@ -115,7 +118,10 @@ const reasonIn = (headers: HeaderList): string =>
 export interface Scripted {
   readonly status?: number;
   readonly takesMs?: number;
-  /** Then it computes on its worker's cores, after the sandbox's earlier requests, even if its caller has left. It may time out. */
+  /**
+   * Then it computes on its worker's cores, after the sandbox's earlier requests, even if its caller has
+   * left. It may time out.
+   */
   readonly cpuMs?: number;
   readonly headers?: HeaderList;
   /** The body never ends. */
@@ -124,7 +130,10 @@ export interface Scripted {
   readonly streamsMs?: number;
   /** The request times out if `takesMs` is too long, and the sandbox works on. */
   readonly mayTimeOut?: boolean;
-  /** The server does not notice that the request was cancelled before `takesMs` is over, as with a blocked event loop. */
+  /**
+   * The server does not notice that the request was cancelled before `takesMs` is over, as with a blocked
+   * event loop.
+   */
   readonly isBlocked?: boolean;
   /** A call that the sandbox makes after `takesMs`. It then responds with that status. */
   readonly call?: () => Promise<number>;
@@ -309,7 +318,9 @@ class SimExchange implements Exchange {
     else this.#handlers.onResponse(200, headers, body);
   }
 
-  /** What comes back over a connection that may have been parted meanwhile: by the deadline, or not at all. */
+  /**
+   * What comes back over a connection that may have been parted meanwhile: by the deadline, or not at all.
+   */
   #hear(deadlineMs: number, run: () => void): void {
     if (this.#over) return;
     const { kind } = this.#target;

@@ -1,4 +1,7 @@
-/** A simulated host with a fixed amount of memory. Its driver queues starts as the real one does, and its kernel kills when it is full. */
+/**
+ * A simulated host with a fixed amount of memory. Its driver queues starts as the real one does, and its
+ * kernel kills when it is full.
+ */
 import { FULL_HOST, type DescribedExit } from '../../src/core/model/messages/exit.ts';
 import { roomOf } from '../../src/core/worker/host-room.ts';
 import { KILLED_FIRST, killScoreOf } from '../../src/core/worker/kill-score.ts';
@@ -36,7 +39,10 @@ export interface SimHost {
 const variableOf = ({ spec }: StartRequest, name: string): number =>
   Number(spec.env.find((one) => one.name === name)?.value ?? 0);
 
-/** A sandbox allocates its variable `MIB` as it loads, after a short peak of `PEAK_MIB`, and then `LEAK_MIB` each second. It maps files of `MAPPED_MIB`. */
+/**
+ * A sandbox allocates its variable `MIB` as it loads, after a short peak of `PEAK_MIB`, and then `LEAK_MIB`
+ * each second. It maps files of `MAPPED_MIB`.
+ */
 export class SizedDriver extends SimulatedDriver {
   readonly #clock: Clock;
   readonly #host: SimHost;

@@ -13,7 +13,10 @@ interface Streaming {
   readonly onOver: () => void;
 }
 
-/** If its sandbox stops, it ends normally without {@link LAST_CHUNK}, as with a program that closes its responses at SIGTERM. */
+/**
+ * If its sandbox stops, it ends normally without {@link LAST_CHUNK}, as with a program that closes its
+ * responses at SIGTERM.
+ */
 export function streamedBody({ clock, lastsMs, hasStopped, onOver }: Streaming): BodyPipe {
   const endMs = clock.now() + lastsMs;
   let isCanceled = false;

@@ -1,7 +1,7 @@
 /**
- * Whole clusters of production roles under virtual time: leaders are killed, networks cut, disks lost; what was promised is
- * looked at throughout (election safety, log matching, leader completeness, persist before reply, R3, R7, fences) and once it
- * has settled (linearizability, R1, R5, R6).
+ * Whole clusters of production roles under virtual time: leaders are killed, networks cut, disks lost; what
+ * was promised is looked at throughout (election safety, log matching, leader completeness, persist before
+ * reply, R3, R7, fences) and once it has settled (linearizability, R1, R5, R6).
  */
 import { describe, it } from 'vitest';
 import { assertPromisesKept } from './assert-promises.ts';

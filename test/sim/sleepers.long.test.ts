@@ -1,4 +1,7 @@
-/** Random events hit revisions in long sleeps. The other histories have windows of two seconds, in which a revision hardly sleeps. */
+/**
+ * Random events hit revisions in long sleeps. The other histories have windows of two seconds, in which a
+ * revision hardly sleeps.
+ */
 import { expect, it } from 'vitest';
 import type { WrittenDocument } from '../../src/api/resources/documents/spec.ts';
 import { sandboxId } from '../../src/lib/ids.ts';

@@ -1,4 +1,7 @@
-/** A message to the leader of a kind that it does not know: a newer sender's, or anybody's. It costs that message, and no leader. */
+/**
+ * A message to the leader of a kind that it does not know: a newer sender's, or anybody's. It costs that
+ * message, and no leader.
+ */
 import { expect, it } from 'vitest';
 import { drawOptions } from './options.ts';
 import { SimProcess } from './process.ts';

@@ -1,6 +1,7 @@
 /**
- * One function through its updates, which one client makes one after the other: which versions may answer from which update on. Each deploys
- * a version that has the update's number, or sends everything back to the one that had most of it before.
+ * One function through its updates, which one client makes one after the other: which versions may answer
+ * from which update on. Each deploys a version that has the update's number, or sends everything back to the
+ * one that had most of it before.
  */
 
 interface Deploy {

@@ -1,4 +1,7 @@
-/** The simulated cluster: production roles, simulated ports. What outlives a process (disks, files) lives here. */
+/**
+ * The simulated cluster: production roles, simulated ports. What outlives a process (disks, files) lives
+ * here.
+ */
 import { FenceWitness } from '../../chaos/verifiers/fence.ts';
 import { Repeater } from '../../src/adapters/keep-alive/repeater.ts';
 import { KeyFileCipher, secretOpener } from '../../src/adapters/secret-crypto/secret-crypto.ts';
@@ -93,7 +96,9 @@ export class World {
   readonly keys: { id: string; bytes: Uint8Array }[] = [{ id: 'first', bytes: new Uint8Array(32) }];
   /** Of machines, whichever process runs there. */
   readonly skews: Map<string, Skew> = new Map();
-  /** By process of a data plane: when the leader last had the tables that it has reported (connections.ts). */
+  /**
+   * By process of a data plane: when the leader last had the tables that it has reported (connections.ts).
+   */
   readonly connectedMs: WeakMap<SimProcess, number> = new WeakMap();
   readonly #fences = new FenceWitness((what) => this.violation(`FENCE: ${what}`));
   #incarnations = 0;

@@ -1,4 +1,7 @@
-/** A proxy in front of the S3 server, which makes it fail. Like many compatible stores, it always rejects the checksum headers. */
+/**
+ * A proxy in front of the S3 server, which makes it fail. Like many compatible stores, it always rejects the
+ * checksum headers.
+ */
 import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream';
 import { listenOnLoopback } from './webhook.ts';

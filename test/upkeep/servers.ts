@@ -1,4 +1,7 @@
-/** Installs and starts Alertmanager, and the S3 servers SeaweedFS and MinIO, which check signatures. All listen on loopback, and contact nothing else. */
+/**
+ * Installs and starts Alertmanager, and the S3 servers SeaweedFS and MinIO, which check signatures. All
+ * listen on loopback, and contact nothing else.
+ */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * One process with BullMQ's worker, and an HTTP front with the paths of baton's queue. The worker sends each job to the function, and keeps
- * the result. Arguments: the folder with BullMQ, the port of Redis, and that of the function. It prints its own port.
+ * One process with BullMQ's worker, and an HTTP front with the paths of baton's queue. The worker sends each
+ * job to the function, and keeps the result. Arguments: the folder with BullMQ, the port of Redis, and that
+ * of the function. It prints its own port.
  */
 import { setMaxListeners, type EventEmitter } from 'node:events';
 import { createServer, request, type IncomingMessage } from 'node:http';

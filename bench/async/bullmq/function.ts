@@ -1,4 +1,7 @@
-/** The function that BullMQ's worker calls. It responds at once, as a simulated sandbox does. It prints its port. */
+/**
+ * The function that BullMQ's worker calls. It responds at once, as a simulated sandbox does. It prints its
+ * port.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 

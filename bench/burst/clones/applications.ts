@@ -1,6 +1,6 @@
 /**
- * The applications that are cloned. `/hold` sends its header and then keeps the response open, so each caller needs a sandbox of its own.
- * Their hooks warm the template with requests to `/`, as the manual advises.
+ * The applications that are cloned. `/hold` sends its header and then keeps the response open, so each caller
+ * needs a sandbox of its own. Their hooks warm the template with requests to `/`, as the manual advises.
  */
 import { execSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';

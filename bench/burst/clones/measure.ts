@@ -11,7 +11,10 @@ import { sandboxMiB } from './memory.ts';
 const TIMEOUT_MS = 120_000;
 const REST_MS = 500;
 const WARM = { warmUpMs: 2_000, roundMs: 1_000, rounds: 3 };
-/** A sandbox stops about two seconds after its request, so the last eight seconds have as many stops as starts. */
+/**
+ * A sandbox stops about two seconds after its request, so the last eight seconds have as many stops as
+ * starts.
+ */
 const STEADY = { functions: 20, turnMs: 500 };
 
 /** One request a sandbox, and no spare ones. */
@@ -80,7 +83,10 @@ export class CloneBench {
     return { addedMiB, ...starts };
   }
 
-  /** Requests a second of one booted sandbox and one clone, measured in turns. This also brings the code to the worker. */
+  /**
+   * Requests a second of one booted sandbox and one clone, measured in turns. This also brings the code to
+   * the worker.
+   */
   async warm(): Promise<{ readonly booted: number; readonly cloned: number }> {
     const names = ['booted', 'cloned'];
     const documents = names.map((name) => ({
@@ -123,7 +129,10 @@ export class CloneBench {
     return results;
   }
 
-  /** The functions take turns. The requests of a turn are evenly spaced, and stay open until each of them has a sandbox. */
+  /**
+   * The functions take turns. The requests of a turn are evenly spaced, and stay open until each of them has
+   * a sandbox.
+   */
   async #offer(offered: number, names: readonly string[]): Promise<SteadyRate> {
     const perTurn = Math.round((offered * STEADY.turnMs) / 1_000);
     const [cpuSince, beganMs] = [measureCpu(this.#cluster), performance.now()];

@@ -1,4 +1,7 @@
-/** `bench:burst --only clones`: each application with and without `clone`, and the highest steady rate of clones of the first. */
+/**
+ * `bench:burst --only clones`: each application with and without `clone`, and the highest steady rate of
+ * clones of the first.
+ */
 import { cdfSvg } from '../../lib/cdf.ts';
 import { BenchCluster, JAILS } from '../../lib/cluster.ts';
 import { distribution, round } from '../../lib/figures.ts';
@@ -11,7 +14,10 @@ import { CloneBench, type CloneBurst, type SteadyRate } from './measure.ts';
 
 /** A rate counts as held below this p99. */
 const HELD_P99_MS = 1_000;
-/** The turns of a rate that is not held keep their sandboxes while they wait for more. On a full worker they would wait for each other. */
+/**
+ * The turns of a rate that is not held keep their sandboxes while they wait for more. On a full worker they
+ * would wait for each other.
+ */
 const KEYS = { worker: { capacity: { sandboxes: 2_000 } } };
 const KINDS = ['booted', 'cloned'] as const;
 const COLOURS = { booted: '#999999', cloned: '#4477aa' } as const;

@@ -1,6 +1,7 @@
 /**
- * The shortest path that a cold start can take: request → data plane → leader → worker → data plane → sandbox → answer. Each role is a
- * process on the same NATS; there are no decisions, no state and no checks. `node roles.js ROLE ID NATS_URL` prints the port of a data plane.
+ * The shortest path that a cold start can take: request → data plane → leader → worker → data plane → sandbox
+ * → answer. Each role is a process on the same NATS; there are no decisions, no state and no checks. `node
+ * roles.js ROLE ID NATS_URL` prints the port of a data plane.
  */
 import { createServer, connect as dial, type AddressInfo, type Socket } from 'node:net';
 import { connect, type NatsConnection } from 'nats';

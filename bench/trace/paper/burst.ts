@@ -1,4 +1,6 @@
-/** The figures and the picture of a burst: the beginning of the paper's trace, when every function is at zero. */
+/**
+ * The figures and the picture of a burst: the beginning of the paper's trace, when every function is at zero.
+ */
 import { distribution, round, type Distribution } from '../../lib/figures.ts';
 import { table } from '../../lib/table.ts';
 import { timelineSvg } from '../../lib/timeline.ts';
@@ -16,7 +18,10 @@ export interface BurstRow extends PaperCost {
   /** Of all calls. One that failed has waited until its failure. */
   readonly meanWaitMs: number;
   readonly waitMs: Distribution;
-  /** For each function that was served: from its first call to its first response, less the time of that call in the function. */
+  /**
+   * For each function that was served: from its first call to its first response, less the time of that call
+   * in the function.
+   */
   readonly firstResponseMs: Distribution;
   readonly firstResponses: Readonly<Record<string, number>>;
 }

@@ -1,12 +1,13 @@
 /**
- * The experiment of Dirigent's paper: its sample of the Azure Functions trace, replayed in real jails with functions that sleep.
+ * The experiment of Dirigent's paper: its sample of the Azure Functions trace, replayed in real jails with
+ * functions that sleep.
  *
- * The functions have `concurrency: 1`, begin at zero, and sleep for their traced time. Timers fire on the minute. Without
- * `--handlers` the functions are a small image, which needs Go. The cluster has three replicas, one data plane and no TLS. Workers
- * that share a machine each run a start for each of its cores.
+ * The functions have `concurrency: 1`, begin at zero, and sleep for their traced time. Timers fire on the
+ * minute. Without `--handlers` the functions are a small image, which needs Go. The cluster has three
+ * replicas, one data plane and no TLS. Workers that share a machine each run a start for each of its cores.
  *
- * `--kills` tests failovers, but favours the latency: each election renews the grace period of idle functions, which saves cold
- * starts.
+ * `--kills` tests failovers, but favours the latency: each election renews the grace period of idle
+ * functions, which saves cold starts.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -82,7 +83,10 @@ async function traceIn(
   return trace.map((invocation) => ({ ...invocation, busyMs: bounded(invocation.busyMs) }));
 }
 
-/** @param directory has the trace's `invocations.csv` and `durations.csv` @returns false: an invocation failed after the warm-up */
+/**
+ * @param directory has the trace's `invocations.csv` and `durations.csv`
+ * @returns false: an invocation failed after the warm-up
+ */
 export async function replayPaper(bench: Bench, directory: string, given: PaperFlags): Promise<boolean> {
   const flags = { ...(given.burst ? OF_BURST : OF_TRACE), ...given };
   const { json, svg } = resultFiles(flags);

@@ -1,4 +1,7 @@
-/** The figures of one replay of the paper's trace. All but `busiest` and `failedInWarmUp` leave out the warm-up. */
+/**
+ * The figures of one replay of the paper's trace. All but `busiest` and `failedInWarmUp` leave out the
+ * warm-up.
+ */
 import { distribution, round, type Distribution } from '../../lib/figures.ts';
 import type { Observation } from './observer.ts';
 import type { PaperCall, PaperRun } from './run.ts';
@@ -27,7 +30,9 @@ export interface PaperRow {
   readonly cpuPercent: number;
   /** The machine's, less its use before the cluster started. */
   readonly memoryMiB: Distribution;
-  /** The function with the most invocations: its most sandboxes, and the end of its queue in the first minute. */
+  /**
+   * The function with the most invocations: its most sandboxes, and the end of its queue in the first minute.
+   */
   readonly busiest: { readonly sandboxes: number; readonly queueEndMs: number };
 }
 

@@ -1,4 +1,7 @@
-/** The function of the experiment. It sleeps for the `busyMs` of the query, and responds with the time that it really took. */
+/**
+ * The function of the experiment. It sleeps for the `busyMs` of the query, and responds with the time that it
+ * really took.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Packaged } from '../../../src/packaging/packaged.ts';

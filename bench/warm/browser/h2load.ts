@@ -54,7 +54,10 @@ export async function visit(front: Front, visits: Visits, seconds: number): Prom
   };
 }
 
-/** Sends up to 400 small requests a second. @param log a file for h2load, whose third column is a duration in microseconds */
+/**
+ * Sends up to 400 small requests a second.
+ * @param log a file for h2load, whose third column is a duration in microseconds
+ */
 export async function timeSmallRequests(
   front: Front,
   log: string,

@@ -1,6 +1,7 @@
 /**
- * The path of a browser: TLS to port 443 of a host, and a jailed Node server on that host or on another. Caddy is the baseline; nginx and
- * Traefik take part if they are installed. It needs root. Not measured: a network's delay, since all hosts share this machine.
+ * The path of a browser: TLS to port 443 of a host, and a jailed Node server on that host or on another.
+ * Caddy is the baseline; nginx and Traefik take part if they are installed. It needs root. Not measured: a
+ * network's delay, since all hosts share this machine.
  */
 import { join } from 'node:path';
 import { obstacleToHosts } from '../../../cluster/testbed/hosts/host-testbed.ts';

@@ -1,4 +1,7 @@
-/** The server behind every proxy of the browser benchmark. It imports only Node's modules, so its compiled file can be deployed alone. */
+/**
+ * The server behind every proxy of the browser benchmark. It imports only Node's modules, so its compiled
+ * file can be deployed alone.
+ */
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 

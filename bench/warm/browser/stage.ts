@@ -1,4 +1,7 @@
-/** The hosts and proxies of the browser benchmark. Each host is a network namespace on a switch that is connected to nothing else. */
+/**
+ * The hosts and proxies of the browser benchmark. Each host is a network namespace on a switch that is
+ * connected to nothing else.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';

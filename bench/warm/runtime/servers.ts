@@ -1,4 +1,7 @@
-/** The processes that are compared: the runtime as a worker starts it, Hono's Node server and plain Node. None has a jail or a proxy. */
+/**
+ * The processes that are compared: the runtime as a worker starts it, Hono's Node server and plain Node. None
+ * has a jail or a proxy.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -51,7 +54,9 @@ export class Server {
     return this;
   }
 
-  /** Of all its threads. /proc/PID/stat counts only hundredths of a second, which is too coarse for a start. */
+  /**
+   * Of all its threads. /proc/PID/stat counts only hundredths of a second, which is too coarse for a start.
+   */
   cpuUs(): number {
     const tasks = `/proc/${this.child.pid}/task`;
     const nanos = readdirSync(tasks).map((id) =>

@@ -1,6 +1,7 @@
 /**
  * The cgroup of all processes of one host, including its jails
- * (https://docs.kernel.org/admin-guide/cgroup-v1/freezer-subsystem.html, https://docs.kernel.org/admin-guide/cgroup-v2.html).
+ * (https://docs.kernel.org/admin-guide/cgroup-v1/freezer-subsystem.html,
+ * https://docs.kernel.org/admin-guide/cgroup-v2.html).
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
@@ -30,7 +31,10 @@ interface Hierarchy {
   readonly mount: string;
   /** For mount(8). */
   readonly type: string;
-  /** The cgroup of this process. In version 2 it is the root, the only one that may have both processes and children with limits. */
+  /**
+   * The cgroup of this process. In version 2 it is the root, the only one that may have both processes and
+   * children with limits.
+   */
   readonly parent: string;
 }
 
@@ -44,7 +48,10 @@ function hierarchies(): Hierarchy[] {
     .filter(({ parent }) => existsSync(parent));
 }
 
-/** Mounts the hierarchies below the working directory, for a host with its own root file system (cgroup_namespaces(7)). */
+/**
+ * Mounts the hierarchies below the working directory, for a host with its own root file system
+ * (cgroup_namespaces(7)).
+ */
 export function mountCgroupsScript(): string {
   const mounts = hierarchies()
     .map(({ mount, type }) => `mkdir -p .${mount}; mount -t ${type} cgroup .${mount}`)
@@ -53,7 +60,10 @@ export function mountCgroupsScript(): string {
   return `mount -t tmpfs -o mode=755 tmpfs .${ROOT}\n${mounts}\nmount -o remount,ro .${ROOT}`;
 }
 
-/** Removes the cgroups whose names have this prefix, and kills their processes. In version 1, a frozen process dies only once it is thawed. */
+/**
+ * Removes the cgroups whose names have this prefix, and kills their processes. In version 1, a frozen process
+ * dies only once it is thawed.
+ */
 export function removeCgroupsScript(prefix: string): string {
   const folders = hierarchies()
     .map(({ parent }) => `${shellWord(join(parent, prefix))}*`)
@@ -115,7 +125,10 @@ export class HostCgroup {
       done`;
   }
 
-  /** Runs a command in it. In version 2, a worker moves the processes to a leaf, and the cgroup itself then takes none. */
+  /**
+   * Runs a command in it. In version 2, a worker moves the processes to a leaf, and the cgroup itself then
+   * takes none.
+   */
   get prefix(): readonly string[] {
     const enter = 'echo $$ 2>/dev/null >"$group/cgroup.procs" || echo $$ >"$group/baton-worker/cgroup.procs"';
     return ['sh', '-ec', `for group in ${this.#folders}; do ${enter}; done; exec "$@"`, 'sh'];

@@ -1,6 +1,7 @@
 /**
- * The disk of one host: ext4 on a loop device. The device's image lies on a second file system, the carrier. A frozen carrier blocks the
- * device's writes, as a hung volume does. The image never has the host's dirty pages, so its copy is the disk after a power loss.
+ * The disk of one host: ext4 on a loop device. The device's image lies on a second file system, the carrier.
+ * A frozen carrier blocks the device's writes, as a hung volume does. The image never has the host's dirty
+ * pages, so its copy is the disk after a power loss.
  *
  * The scripts run among the mounts of the switch.
  */

@@ -1,6 +1,7 @@
 /**
- * Three replica hosts of `baton host`, with TLS and jails, on a switch that is connected to nothing else. The operator and the callers are
- * at the switch. All links and mounts are in namespaces of the testbed, so several can run side by side.
+ * Three replica hosts of `baton host`, with TLS and jails, on a switch that is connected to nothing else. The
+ * operator and the callers are at the switch. All links and mounts are in namespaces of the testbed, so
+ * several can run side by side.
  */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, existsSync, readFileSync } from 'node:fs';
@@ -36,7 +37,10 @@ export function obstacleToHosts(): string | undefined {
 export interface HostTestbedOptions {
   /** The settings.yaml of each host. */
   readonly settings?: object;
-  /** This process has a new network namespace, which becomes the switch, so it can connect to the hosts itself. */
+  /**
+   * This process has a new network namespace, which becomes the switch, so it can connect to the hosts
+   * itself.
+   */
   readonly isAtSwitch?: boolean;
   /** Only the first host starts. */
   readonly isSingle?: boolean;

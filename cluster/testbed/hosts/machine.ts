@@ -1,4 +1,7 @@
-/** One host of a `HostTestbed`: its network, pid, mount and UTS namespaces, its cgroup and disk, and the faults that hit all of it. */
+/**
+ * One host of a `HostTestbed`: its network, pid, mount and UTS namespaces, its cgroup and disk, and the
+ * faults that hit all of it.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -96,8 +99,8 @@ export class HostMachine {
     await this.#boot();
     for (const path of [paths.config, paths.state]) mkdirSync(this.fromOutside(path));
     writeFileSync(this.fromOutside(settingsFile(paths)), JSON.stringify(settings));
-    // As with systemd, no process waits for the disk to log. The set-up refuses an existing directory of logs, so the link leads through
-    // the agent's directory, which is created after that check.
+    // As with systemd, no process waits for the disk to log. The set-up refuses an existing directory of
+    // logs, so the link leads through the agent's directory, which is created after that check.
     symlinkSync(`${paths.agent}/../../../logs`, this.fromOutside(logsDirectory(paths)));
     await this.sync();
   }
@@ -129,7 +132,8 @@ export class HostMachine {
     return this.#cgroup.exists;
   }
 
-  // ---- faults -------------------------------------------------------------------------------------------------------
+  // ---- faults
+  // -------------------------------------------------------------------------------------------------------
 
   /** Stops all its processes. Its kernel still acknowledges packets. */
   freeze(): void {
@@ -140,7 +144,9 @@ export class HostMachine {
     this.#cgroup.set('thawed');
   }
 
-  /** As a paused virtual machine: it runs nothing, and the switch drops its packets. No connection is closed. */
+  /**
+   * As a paused virtual machine: it runs nothing, and the switch drops its packets. No connection is closed.
+   */
   async silence(): Promise<void> {
     this.freeze();
     for (const address of this.#addresses) await this.#switch.setPackets(address, 'dropped');

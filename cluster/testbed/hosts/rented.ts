@@ -1,6 +1,7 @@
 /**
- * The layout of rented servers. Each host has a public interface with IPv4 and IPv6, and one on a private network that the switch does not
- * reach. It has a name on each network. Both names have two addresses, and the one that resolvers put first never responds.
+ * The layout of rented servers. Each host has a public interface with IPv4 and IPv6, and one on a private
+ * network that the switch does not reach. It has a name on each network. Both names have two addresses, and
+ * the one that resolvers put first never responds.
  */
 import { join } from 'node:path';
 import { shellWord } from '../../../src/hosting/host/paths.ts';
@@ -39,7 +40,10 @@ export function rentedPlace(name: string, number: number): RentedPlace {
   };
 }
 
-/** Runs at the switch before the hosts boot, which inherit its mounts. Other names are for a name server at the switch's address. */
+/**
+ * Runs at the switch before the hosts boot, which inherit its mounts. Other names are for a name server at
+ * the switch's address.
+ */
 export function rentedSwitchScript(directory: string, places: readonly RentedPlace[]): string {
   const files = {
     hosts: ['127.0.0.1 localhost', ...places.flatMap(({ records }) => records)],

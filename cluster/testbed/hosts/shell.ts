@@ -22,8 +22,8 @@ export function shell(prefix: readonly string[], script: string): Promise<string
 }
 
 /**
- * Starts a shell that keeps namespaces alive. It runs `setUp`, and `tearDown` when its standard input closes. That also happens when this
- * process is killed. Ctrl-C does not reach it.
+ * Starts a shell that keeps namespaces alive. It runs `setUp`, and `tearDown` when its standard input closes.
+ * That also happens when this process is killed. Ctrl-C does not reach it.
  */
 export function hold(prefix: readonly string[], setUp: string, tearDown = ':'): Promise<ChildProcess> {
   const script = `end() {\nset +e\nexec >/dev/null 2>&1\n${tearDown}\n}

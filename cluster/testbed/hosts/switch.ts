@@ -1,4 +1,7 @@
-/** The network and mount namespace that a testbed's hosts hang on. Its end removes them, also if this process is killed. */
+/**
+ * The network and mount namespace that a testbed's hosts hang on. Its end removes them, also if this process
+ * is killed.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
@@ -60,7 +63,8 @@ export class Switch {
   }
 
   /**
-   * Connects a network namespace, which takes the address from an earlier one. The MAC address follows from it, so ARP caches stay valid.
+   * Connects a network namespace, which takes the address from an earlier one. The MAC address follows from
+   * it, so ARP caches stay valid.
    * @param holder a process in the namespace. Undefined: the switch creates one
    * @returns the namespace's file
    */

@@ -38,7 +38,10 @@ export interface HostOptions {
   /** Default: the next loopback address. */
   readonly address?: string;
   readonly publicAddress?: string | undefined;
-  /** Precedes each command, for example `ip netns exec a`. `stop` and `kill` need one that replaces itself with the command. */
+  /**
+   * Precedes each command, for example `ip netns exec a`. `stop` and `kill` need one that replaces itself
+   * with the command.
+   */
   readonly prefix?: readonly string[];
   /** Default: none. */
   readonly isolation?: 'jail' | 'none';

@@ -1,6 +1,6 @@
 /**
- * Rewrites the API's hints, which are written for the command line. A command that a page replaces becomes a link to that page. The other
- * commands stay, because only they can remedy the problem.
+ * Rewrites the API's hints, which are written for the command line. A command that a page replaces becomes a
+ * link to that page. The other commands stay, because only they can remedy the problem.
  */
 
 export interface PageLink {

@@ -11,7 +11,10 @@ const { replicas = '', proxy } = document.body.dataset;
 const members = replicas.split(' ').filter(Boolean);
 const canonical = (origin: string): string => new URL(origin).origin.replace('//localhost', '//127.0.0.1');
 const others = members.filter((origin) => canonical(origin) !== canonical(location.origin));
-/** Behind a load balancer or a tunnel, the replicas reject this page, and their addresses may lead to other servers. The token must not go there. */
+/**
+ * Behind a load balancer or a tunnel, the replicas reject this page, and their addresses may lead to other
+ * servers. The token must not go there.
+ */
 const origins = [location.origin, ...(others.length < members.length ? others : [])];
 let current = 0;
 

@@ -1,6 +1,7 @@
 /**
- * Drops the second click of a double click if either is on an action. The first may have put another row, a dialog or another page under
- * the pointer, so the clicks are compared by their place, and not by their element.
+ * Drops the second click of a double click if either is on an action. The first may have put another row, a
+ * dialog or another page under the pointer, so the clicks are compared by their place, and not by their
+ * element.
  */
 
 /** Longer than the systems' own default of 500 ms, which `detail` follows. */

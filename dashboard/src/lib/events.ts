@@ -9,7 +9,10 @@ interface Event {
 /** All sandboxes that wait for one download report each step within this time. */
 const SAME_STEP_MS = 1_000;
 
-/** A download reports its progress every two seconds. Only its last step is kept. @param events newest first */
+/**
+ * A download reports its progress every two seconds. Only its last step is kept.
+ * @param events newest first
+ */
 export function withoutEarlierProgress<Row extends Event>(events: readonly Row[]): Row[] {
   const steps = events.filter(({ kind }) => kind === 'pulling');
   const earlier = new Set(

@@ -1,4 +1,7 @@
-/** The number of failing functions, for the header. They leave the cluster healthy, so its status does not count them. */
+/**
+ * The number of failing functions, for the header. They leave the cluster healthy, so its status does not
+ * count them.
+ */
 import { useLayoutEffect } from 'preact/hooks';
 import { get, withQuery, type api } from './api.ts';
 import { useRepeated } from './poll.ts';
@@ -8,7 +11,9 @@ const PATH = withQuery('/v1/metrics', { order: 'name', pageSize: 1 });
 
 const onPage = new Store(0);
 
-/** For a page that shows failing functions. It reads more often than the header, which must not lag behind it. */
+/**
+ * For a page that shows failing functions. It reads more often than the header, which must not lag behind it.
+ */
 export function useShownFailing(failing: number): void {
   useLayoutEffect(() => {
     onPage.set(failing);

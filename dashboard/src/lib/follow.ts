@@ -1,4 +1,7 @@
-/** Keeps a box of log lines at its end, unless the user is reading: has scrolled up, points at a line, or selects text. */
+/**
+ * Keeps a box of log lines at its end, unless the user is reading: has scrolled up, points at a line, or
+ * selects text.
+ */
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Reading } from './logs.ts';

@@ -48,7 +48,10 @@ export const isLost = ({ lines, fromMs }: api.LogGap): boolean => lines > 0 || f
 
 export const isBehind = ({ rows }: Logs): boolean => rows.length >= HELD_LINES;
 
-/** Reads back from the newest line until it has enough, and then follows. After Back, it continues with the lines that it had. */
+/**
+ * Reads back from the newest line until it has enough, and then follows. After Back, it continues with the
+ * lines that it had.
+ */
 export function useLogs(query: LogQuery): Loaded<Logs> & { readonly reading: Reading } {
   const key = withQuery('', { ...query });
   const reading = useMemo(

@@ -1,4 +1,7 @@
-/** Groups the problems that differ only in their subject and their numbers, such as those of several lost hosts. */
+/**
+ * Groups the problems that differ only in their subject and their numbers, such as those of several lost
+ * hosts.
+ */
 interface Problem {
   readonly kind: string;
   readonly severity: string;

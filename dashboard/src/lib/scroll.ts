@@ -1,4 +1,6 @@
-/** Scroll positions. A view loads its data after a navigation, so the browser would restore them too early. */
+/**
+ * Scroll positions. A view loads its data after a navigation, so the browser would restore them too early.
+ */
 
 /** The parts of a page that scroll on their own. */
 const BOXES = '.scroll, .logs, .events';

@@ -1,4 +1,7 @@
-/** The list of functions. The leader sorts, searches and pages it, so its cost here does not depend on their number. */
+/**
+ * The list of functions. The leader sorts, searches and pages it, so its cost here does not depend on their
+ * number.
+ */
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import { withQuery, type api } from '../lib/api.ts';

@@ -1,4 +1,6 @@
-/** The certificates that callers see, and the hosts that wait for one. A cluster without any shows nothing. */
+/**
+ * The certificates that callers see, and the hosts that wait for one. A cluster without any shows nothing.
+ */
 import type { VNode } from 'preact';
 import { withQuery, type api } from '../lib/api.ts';
 import { dateTime } from '../lib/format.ts';

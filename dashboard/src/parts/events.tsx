@@ -14,7 +14,10 @@ const TONES: readonly (readonly [kinds: RegExp, tone: Tone])[] = [
   [/leading|reconciled|transferred/, 'accent'],
 ];
 
-/** Newest first. It keeps the events of a leader that has died. @param props.name of a function; omitted: all events */
+/**
+ * Newest first. It keeps the events of a leader that has died.
+ * @param props.name of a function; omitted: all events
+ */
 export function Events({ name }: { name?: string }): VNode {
   const events = useRepeated<api.ListEventsReply>(
     name ?? '',

@@ -24,7 +24,10 @@ export function PageHead({ title, above, children }: Parent & { title: string; a
   );
 }
 
-/** @param props.subject when it changes, the card is scrolled into view: a click elsewhere has changed its content */
+/**
+ * @param props.subject when it changes, the card is scrolled into view: a click elsewhere has changed its
+ *   content
+ */
 export function Card({
   title,
   tools,

@@ -11,7 +11,10 @@ import { Await } from './states.tsx';
 
 const LISTED_GAPS = 5;
 
-/** It belongs below the lines, which would move if it appeared above them. @param props.earlier the address of the lines before these */
+/**
+ * It belongs below the lines, which would move if it appeared above them.
+ * @param props.earlier the address of the lines before these
+ */
 export function LogGaps({ logs, earlier }: { logs: Logs; earlier?: string }): VNode | null {
   const { rows, gaps, hasOlder } = logs;
   const oldestMs = hasOlder ? (rows[0]?.wallMs ?? 0) : 0;

@@ -1,6 +1,7 @@
 /**
- * Keeps the rows of a list in their places while the user points at it, so that a click hits the row that the user saw. Their contents stay
- * current, and a button announces the changes that are held back. A finger cannot hover, so a touch holds the rows until a tap elsewhere.
+ * Keeps the rows of a list in their places while the user points at it, so that a click hits the row that the
+ * user saw. Their contents stay current, and a button announces the changes that are held back. A finger
+ * cannot hover, so a touch holds the rows until a tap elsewhere.
  */
 import { toChildArray, type ComponentChildren, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -12,7 +13,10 @@ interface SteadyProps {
   readonly rows: ComponentChildren;
   /** The name of a row's subject, in the singular. */
   readonly noun: string;
-  /** Replaces a held row that has left the list, because its present state is unknown. Omitted: rows never change, so it stays. */
+  /**
+   * Replaces a held row that has left the list, because its present state is unknown. Omitted: rows never
+   * change, so it stays.
+   */
   readonly vacate?: ((key: unknown, at: number) => VNode) | undefined;
   readonly children: (rows: readonly VNode[]) => ComponentChildren;
 }

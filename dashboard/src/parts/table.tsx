@@ -40,7 +40,10 @@ export function Table({ columns, noun, isHistory, children }: TableProps): VNode
   );
 }
 
-/** Keeps only the name, the link and the height of a row. They are read from its element, because most rows are components. */
+/**
+ * Keeps only the name, the link and the height of a row. They are read from its element, because most rows
+ * are components.
+ */
 function vacantRow(key: unknown, row: HTMLTableRowElement | undefined, columns: number): VNode {
   const name = row?.querySelector('th > a') ?? row?.cells[0]?.firstChild;
   const link = name instanceof Element ? name.getAttribute('href') : null;
@@ -54,7 +57,10 @@ function vacantRow(key: unknown, row: HTMLTableRowElement | undefined, columns: 
   );
 }
 
-/** A click anywhere in a row follows the link in its header cell, unless it hits another control or selects text. */
+/**
+ * A click anywhere in a row follows the link in its header cell, unless it hits another control or selects
+ * text.
+ */
 function followRowLink({ target, button, ctrlKey, metaKey }: MouseEvent): void {
   if (!(target instanceof Element) || target.closest('a, button, input, select') !== null) return;
   const link = target.closest('tr')?.querySelector<HTMLAnchorElement>('th > a');

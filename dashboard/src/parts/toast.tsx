@@ -1,4 +1,6 @@
-/** The result of an action. It lies over the page, so it is in view wherever the button was, and moves no row. */
+/**
+ * The result of an action. It lies over the page, so it is in view wherever the button was, and moves no row.
+ */
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { ApiError } from '../lib/api.ts';

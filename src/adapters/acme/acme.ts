@@ -1,4 +1,7 @@
-/** Implements ports/acme.ts. Its libraries take long to load, so import this module only in a cluster that orders certificates. */
+/**
+ * Implements ports/acme.ts. Its libraries take long to load, so import this module only in a cluster that
+ * orders certificates.
+ */
 import { createHash, generateKeyPairSync } from 'node:crypto';
 import { getDomain } from 'tldts';
 import type { Acme } from '../../ports/acme.ts';

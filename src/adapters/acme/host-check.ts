@@ -1,4 +1,7 @@
-/** Tests whether a host leads to this cluster, as an authority would: it resolves the name and requests a challenge. */
+/**
+ * Tests whether a host leads to this cluster, as an authority would: it resolves the name and requests a
+ * challenge.
+ */
 import { randomBytes } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
@@ -17,7 +20,10 @@ const NO_RECORD: ReadonlySet<string> = new Set(['ENOTFOUND', 'ENODATA']);
 const SKIP = 'add --skip-check to baton https enable';
 /** RFC 1918 and RFC 4193. */
 const PRIVATE = /^(?:10\.|172\.(?:1[6-9]|2\d|3[01])\.|192\.168\.|f[cd]\w\w:)/i;
-/** The stub of systemd-resolved also answers from /etc/hosts. The file lists the servers behind it (systemd-resolved.service(8)). */
+/**
+ * The stub of systemd-resolved also answers from /etc/hosts. The file lists the servers behind it
+ * (systemd-resolved.service(8)).
+ */
 const RESOLVED = { stub: '127.0.0.53', file: '/run/systemd/resolve/resolv.conf' } as const;
 
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? 'unknown error';
@@ -110,7 +116,8 @@ export async function checkHost(host: string, options: CheckOptions): Promise<Ch
   }
   if (addresses.length === 0) return { problem: `${host} has no address; create ${record}` };
   const probes = await Promise.all(addresses.map((address) => probe(host, address, options)));
-  // The authority may pick any address. One that is down must not stop renewals, but another server would fail the validation.
+  // The authority may pick any address. One that is down must not stop renewals, but another server would
+  // fail the validation.
   const wrong = probes.find(({ kind }) => kind === 'elsewhere');
   const proxied = wrong?.isRedirect === true ? `. If that is a proxy in front of the cluster, ${SKIP}` : '';
   if (wrong !== undefined)

@@ -1,4 +1,7 @@
-/** Reads the responses of an authority. Every failure becomes an AcmeError, and the leader decides when to try again. */
+/**
+ * Reads the responses of an authority. Every failure becomes an AcmeError, and the leader decides when to try
+ * again.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { z } from 'zod';
 import type { AcmeFailure } from '../../core/https/failures.ts';
@@ -12,7 +15,10 @@ export interface Response {
   readonly data: unknown;
 }
 
-/** RFC 8555, section 7.3.6, has no error type for this. Boulder and Pebble name the account's status in their text. */
+/**
+ * RFC 8555, section 7.3.6, has no error type for this. Boulder and Pebble name the account's status in their
+ * text.
+ */
 const DEACTIVATED = /\baccount\b.*\b(?:deactivated|revoked)\b/i;
 
 export function parsed<T>(schema: z.ZodType<T>, value: unknown): T {

@@ -1,10 +1,11 @@
 /**
  * Artifacts as files named by their digest.
  *
- *   AF1  a file under its final name is complete, verified and durable: written beside, hashed, fsynced, renamed, and the
- *        folder fsynced;
+ *   AF1  a file under its final name is complete, verified and durable: written beside, hashed, fsynced,
+ *        renamed, and the folder fsynced;
  *   AF2  what is read is verified again: a file that rotted is reported, never served whole;
- *   AF3  an unreadable file counts as missing, but stays until a good copy replaces it: the error may pass, and it may be the only copy.
+ *   AF3  an unreadable file counts as missing, but stays until a good copy replaces it: the error may pass,
+ *        and it may be the only copy.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import {
@@ -40,7 +41,10 @@ const OTHER_CAUSES = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ECONNRESET', 'ETIME
 export class FileArtifactStore implements ArtifactStore {
   readonly #directory: string;
   readonly #maxBytes: number;
-  /** Renamed, while the folder is not synced yet. Another deployment with the same part must not count on them. */
+  /**
+   * Renamed, while the folder is not synced yet. Another deployment with the same part must not count on
+   * them.
+   */
   readonly #unsynced = new Set<Digest>();
   /** AF3: their last read failed. */
   readonly #unreadable = new Set<Digest>();

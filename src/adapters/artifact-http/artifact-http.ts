@@ -1,6 +1,6 @@
 /**
- * Artifacts from and to replicas over their internal HTTP routes. It uses node:http, since a client library would take a fifth of the
- * time in which a process starts.
+ * Artifacts from and to replicas over their internal HTTP routes. It uses node:http, since a client library
+ * would take a fifth of the time in which a process starts.
  */
 import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
@@ -24,7 +24,10 @@ const USUAL: Timeouts = { connectMs: 1_000, headMs: 5_000, stallMs: 5_000 };
 const FOR_LAST_REPLICA: Timeouts = { connectMs: 5_000, headMs: 30_000, stallMs: 30_000 };
 /** To one replica; what is beyond them waits. */
 const CONNECTIONS = 8;
-/** The parts of an artifact share connections, since a TLS handshake costs more than a small part. Servers close idle ones much later. */
+/**
+ * The parts of an artifact share connections, since a TLS handshake costs more than a small part. Servers
+ * close idle ones much later.
+ */
 const IDLE_MS = 250;
 const MAX_REFUSAL = 10_000;
 
@@ -46,7 +49,8 @@ export function artifactHttp(
   identity?: Identity,
   connections: number = CONNECTIONS,
 ): ArtifactHttp {
-  // A request to hold is answered only after a fetch: on the same connections, many of them would keep out what they wait for.
+  // A request to hold is answered only after a fetch: on the same connections, many of them would keep out
+  // what they wait for.
   const asking = agentOf(identity, connections);
   const fetching = agentOf(identity, connections);
   // Its response is immediate, and must not wait behind transfers.
@@ -126,7 +130,9 @@ async function jsonOf<Value>(body: AsyncIterable<Uint8Array>): Promise<Value> {
   return JSON.parse(Buffer.concat(pieces).toString()) as Value;
 }
 
-/** An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS. */
+/**
+ * An agent refuses URLs of the other scheme, so the token is never sent in the clear by a process with TLS.
+ */
 function agentOf(identity: Identity | undefined, maxSockets: number): Agent {
   const options = { maxSockets, keepAlive: true, timeout: IDLE_MS };
   return Object.assign(identity === undefined ? new Agent(options) : new TlsAgent(options), {

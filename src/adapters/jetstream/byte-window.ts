@@ -1,6 +1,7 @@
 /**
- * Limits the bytes of the operations in flight. Waiting operations form lanes, which take turns. The window begins small, grows while
- * operations end promptly, and is small again after a slow one, so several processes can share slow links without knowing of each other.
+ * Limits the bytes of the operations in flight. Waiting operations form lanes, which take turns. The window
+ * begins small, grows while operations end promptly, and is small again after a slow one, so several
+ * processes can share slow links without knowing of each other.
  */
 import type { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';

@@ -168,7 +168,10 @@ export class JetStreamCallStore implements CallStore {
   }
 }
 
-/** A copy that only lags is active. `active` is the time since its last message in ns, and 0 if there was none. */
+/**
+ * A copy that only lags is active. `active` is the time since its last message in ns, and 0 if there was
+ * none.
+ */
 function isSilent({ current, offline, active }: PeerInfo): boolean {
   return offline || active > SILENT_NS || (!current && active === 0);
 }

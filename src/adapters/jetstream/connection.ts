@@ -1,6 +1,7 @@
 /**
- * The connection to the queue's servers. Unlike the bus it is opened on demand, so a cluster that queues nothing neither connects nor loads
- * the JetStream client, and one with an older nats.conf does not fill the server's log with failed logins.
+ * The connection to the queue's servers. Unlike the bus it is opened on demand, so a cluster that queues
+ * nothing neither connects nor loads the JetStream client, and one with an older nats.conf does not fill the
+ * server's log with failed logins.
  */
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import { AuthorizationError, type NatsConnection, type NatsConnectionImpl } from 'nats';
@@ -15,7 +16,10 @@ import { NO_LEADER, REQUEST_TIMEOUT_MS, Requests } from './requests.ts';
 const PING_MS = 1_000;
 /** A failure to connect is reported again for this long, without a new attempt. */
 const REDIAL_MS = { unavailable: 250, unsupported: 5_000 } as const;
-/** A server whose requests fail for this long may be cut off from the others. An election in JetStream takes up to 8 s. */
+/**
+ * A server whose requests fail for this long may be cut off from the others. An election in JetStream takes
+ * up to 8 s.
+ */
 const LEAVE_MS = 10_000;
 /** The first version whose compare-and-set over several subjects the contract test has passed on. */
 const MIN_VERSION = { major: 2, minor: 12 } as const;

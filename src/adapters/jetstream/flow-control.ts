@@ -1,7 +1,8 @@
 /**
- * Decides when a read or write of this process is sent to the queue. NATS has no flow control between its servers: each record crosses
- * their routes up to three times, all other traffic waits behind it, and a route whose pong is 4 s late is closed (`processPingTimer` in
- * client.go). So operations wait here, where functions can take turns, and where one that is given up has certainly had no effect.
+ * Decides when a read or write of this process is sent to the queue. NATS has no flow control between its
+ * servers: each record crosses their routes up to three times, all other traffic waits behind it, and a route
+ * whose pong is 4 s late is closed (`processPingTimer` in client.go). So operations wait here, where
+ * functions can take turns, and where one that is given up has certainly had no effect.
  */
 import { limits } from '../../lib/limits.ts';
 import { unsent } from '../../lib/unsent.ts';
@@ -13,8 +14,8 @@ import { Windows } from './windows.ts';
 /** A record arrives in base64. */
 const READ_FACTOR = 4 / 3;
 /**
- * The server disconnects a client for which more than `max_pending` (64 MiB) waits. It counts a batch until all of it is written, and the
- * next reads come on top, so half of that may be asked for at once.
+ * The server disconnects a client for which more than `max_pending` (64 MiB) waits. It counts a batch until
+ * all of it is written, and the next reads come on top, so half of that may be asked for at once.
  */
 const PENDING_BYTES = 33_554_432;
 const MAX_READS = Math.floor(PENDING_BYTES / (limits.callRecordBytes * READ_FACTOR));

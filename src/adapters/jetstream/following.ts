@@ -1,6 +1,7 @@
 /**
- * Follows the headers of a stream through an ephemeral consumer without acknowledgements. A gap, silence or stall ends it, and its owner
- * starts another: the client's ordered consumer would do that itself, but continues silently in a stream that was replaced.
+ * Follows the headers of a stream through an ephemeral consumer without acknowledgements. A gap, silence or
+ * stall ends it, and its owner starts another: the client's ordered consumer would do that itself, but
+ * continues silently in a stream that was replaced.
  */
 import type { Consumer, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
 import { ABSENT_SEQ } from '../../lib/nats/jetstream-health.ts';
@@ -13,9 +14,14 @@ import { REQUEST_TIMEOUT_MS } from './requests.ts';
 /** A new leader reads its whole backlog, and the messages of cold starts wait behind at most one batch. */
 const BATCH = 200;
 const HEARTBEAT_MS = 1_000;
-/** A consumer has stalled after this many heartbeats in a row while the stream's leader has a record for it. */
+/**
+ * A consumer has stalled after this many heartbeats in a row while the stream's leader has a record for it.
+ */
 const STALLED_HEARTBEATS = 3;
-/** Short, because the new consumer starts the election of JetStream's own leader, which may have the same disk. */
+/**
+ * Short, because the new consumer starts the election of JetStream's own leader, which may have the same
+ * disk.
+ */
 const TOUCH_MS = 250;
 const INACTIVE_NS = 10_000_000_000;
 
@@ -27,9 +33,10 @@ export interface Followed {
 }
 
 /**
- * On a server whose disk hangs, a new consumer blocks with the lock that all writes need (`jsClusteredConsumerRequest` in
- * jetstream_cluster.go). The stream's leader then never reaches its disk, and keeps sending heartbeats. So a removal of nothing goes through
- * the stream's log first. It blocks such a leader, and the other servers elect a new one.
+ * On a server whose disk hangs, a new consumer blocks with the lock that all writes need
+ * (`jsClusteredConsumerRequest` in jetstream_cluster.go). The stream's leader then never reaches its disk,
+ * and keeps sending heartbeats. So a removal of nothing goes through the stream's log first. It blocks such a
+ * leader, and the other servers elect a new one.
  */
 async function touchLog({ requests }: Session, stream: string): Promise<void> {
   const removal = JSON.stringify({ seq: ABSENT_SEQ, no_erase: true });
@@ -38,8 +45,8 @@ async function touchLog({ requests }: Session, stream: string): Promise<void> {
 }
 
 /**
- * Asks the stream's leader for the first matching record after `seq`. Asking for the last one would visit every subject of the stream
- * (`loadLastLocked` in filestore.go).
+ * Asks the stream's leader for the first matching record after `seq`. Asking for the last one would visit
+ * every subject of the stream (`loadLastLocked` in filestore.go).
  * @returns 0: there is none
  */
 function nextSeqAfter({ requests }: Session, { stream, subject }: Followed, seq: number): Promise<number> {
@@ -60,7 +67,10 @@ export class Following {
   #deleteConsumer: (() => Promise<unknown>) | undefined;
   #seq: number;
   #delivered = 0;
-  /** The last matching record when following began, as the stream's leader had it. The consumer may be on a server that lags. */
+  /**
+   * The last matching record when following began, as the stream's leader had it. The consumer may be on a
+   * server that lags.
+   */
   #targetSeq = Number.POSITIVE_INFINITY;
   /** The record that was due at the last heartbeat; 0: none. */
   #dueSeq = 0;
@@ -78,7 +88,8 @@ export class Following {
   stop(): void {
     this.#isStopped = true;
     this.#messages?.stop();
-    // Each listing of calls makes several consumers, and a stream has at most 1,000 by default. If this fails, the consumer expires.
+    // Each listing of calls makes several consumers, and a stream has at most 1,000 by default. If this
+    // fails, the consumer expires.
     this.#deleteConsumer?.().catch(() => undefined);
     this.#deleteConsumer = undefined;
   }
@@ -120,8 +131,9 @@ export class Following {
   }
 
   /**
-   * One batch at a time. `consume` asks for more while it receives, so the socket is never empty: one turn of the event loop would read
-   * thousands of records, and each message of a cold start would wait for such a turn.
+   * One batch at a time. `consume` asks for more while it receives, so the socket is never empty: one turn of
+   * the event loop would read thousands of records, and each message of a cold start would wait for such a
+   * turn.
    */
   async #readBacklog(session: Session, consumer: Consumer, stored: number): Promise<void> {
     // A batch that cannot be filled waits for its expiry, and records may be removed meanwhile.
@@ -147,7 +159,10 @@ export class Following {
     }
   }
 
-  /** The consumer reads one server's copy of the stream. If that server's disk hangs, the copy stops growing, but heartbeats continue. */
+  /**
+   * The consumer reads one server's copy of the stream. If that server's disk hangs, the copy stops growing,
+   * but heartbeats continue.
+   */
   #onHeartbeat(session: Session): void {
     this.#heartbeatsBehind = this.#seq < this.#dueSeq ? this.#heartbeatsBehind + 1 : 0;
     if (this.#heartbeatsBehind >= STALLED_HEARTBEATS)

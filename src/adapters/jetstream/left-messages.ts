@@ -1,15 +1,19 @@
 /**
  * The messages that a trigger leaves unacknowledged in their stream, because the queue cannot store them.
  *
- * NATS counts such a message against the consumer's `max_ack_pending`, and ending its deliveries (`+TERM`) would delete it from a work
- * queue. So that limit rises by one for each of them. Their number is stored in the consumer's description by the same update, where a
- * later leader or a restored cluster finds it. It may be too high while other messages are unacknowledged, and falls with those.
+ * NATS counts such a message against the consumer's `max_ack_pending`, and ending its deliveries (`+TERM`)
+ * would delete it from a work queue. So that limit rises by one for each of them. Their number is stored in
+ * the consumer's description by the same update, where a later leader or a restored cluster finds it. It may
+ * be too high while other messages are unacknowledged, and falls with those.
  */
 import type { ConsumerInfo, JetStreamManager } from '@nats-io/jetstream';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
 
-/** The pause before a message is delivered again grows with their number, so that all together cause little traffic. */
+/**
+ * The pause before a message is delivered again grows with their number, so that all together cause little
+ * traffic.
+ */
 const PAUSE_MS = { least: 60_000, each: 10_000 } as const;
 /** Between two checks whether their owner has removed some. */
 const RECOUNT_MS = 3_000;
@@ -57,7 +61,9 @@ export class LeftMessages {
     return PAUSE_MS.least + PAUSE_MS.each * this.count;
   }
 
-  /** Resolves after the last update, which could otherwise undo the next connection's change of the filter. */
+  /**
+   * Resolves after the last update, which could otherwise undo the next connection's change of the filter.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     clearInterval(this.#timer);

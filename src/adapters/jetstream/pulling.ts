@@ -1,7 +1,8 @@
 /**
  * Pulls the messages of a durable consumer, with one request at a time
- * (https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-13.md). The client's own `consume` ignores the consumer's
- * limits, and stalls without a reason at a limit or at a message that is larger than its request.
+ * (https://github.com/nats-io/nats-architecture-and-design/blob/main/adr/ADR-13.md). The client's own
+ * `consume` ignores the consumer's limits, and stalls without a reason at a limit or at a message that is
+ * larger than its request.
  */
 import type { ConsumerInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, type MsgImpl, type NatsConnection, type Subscription } from 'nats';
@@ -13,7 +14,10 @@ export const NS_PER_MS = 1_000_000;
 const MISSED_HEARTBEATS = 2;
 const EXPIRES_MS = { least: 1_000, most: 30_000 } as const;
 const PULL_MESSAGES = 1_000;
-/** The server disconnects a client for which more than `max_pending` (64 MiB) waits, and triggers share a connection. */
+/**
+ * The server disconnects a client for which more than `max_pending` (64 MiB) waits, and triggers share a
+ * connection.
+ */
 const PULL_BYTES = 8_388_608;
 const STATUS = { heartbeat: 100, expired: 408, noResponders: 503 } as const;
 const SILENT = 'the consumer does not respond';
@@ -121,7 +125,8 @@ function ifConnected(send: () => unknown): void {
 }
 
 function messageOf(message: MsgImpl): Omit<PulledMessage, 'followsGap'> & { readonly delivery: number } {
-  // $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<stream seq>.<consumer seq>.<time>.<pending>
+  // $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<stream seq>.<consumer
+  // seq>.<time>.<pending>
   const tokens = message.reply.split('.');
   const [seq, delivery, time] = tokens.slice(tokens.length === 9 ? 5 : 7);
   return {
@@ -138,7 +143,10 @@ function messageOf(message: MsgImpl): Omit<PulledMessage, 'followsGap'> & { read
   };
 }
 
-/** NATS stores any bytes as headers. The client's decoder throws at a space in a name, and takes quadratic time. */
+/**
+ * NATS stores any bytes as headers. The client's decoder throws at a space in a name, and takes quadratic
+ * time.
+ */
 function headersOf({ _rdata: bytes, _msg: { hdr: length } }: MsgImpl): SourceMessage['headers'] {
   const headers: (readonly [string, string])[] = [];
   const text = length > 0 ? Buffer.from(bytes.buffer, bytes.byteOffset, length).toString() : '';

@@ -1,7 +1,8 @@
 /**
- * Requests to JetStream's JSON API (https://docs.nats.io/reference/reference-protocols/nats_api_reference), for the operations that every
- * call needs. The client's own `request` creates an Error with a stack trace for each reply, and makes a system call for each request.
- * Here the requests of one turn of the event loop share a write.
+ * Requests to JetStream's JSON API (https://docs.nats.io/reference/reference-protocols/nats_api_reference),
+ * for the operations that every call needs. The client's own `request` creates an Error with a stack trace
+ * for each reply, and makes a system call for each request. Here the requests of one turn of the event loop
+ * share a write.
  */
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from 'nats';
 

@@ -1,4 +1,7 @@
-/** Asks all NATS servers whether they can still store. It connects when it is first used, so only a leader does. */
+/**
+ * Asks all NATS servers whether they can still store. It connects when it is first used, so only a leader
+ * does.
+ */
 import type { NatsConnection } from 'nats';
 import type { HealthRound } from '../../core/calls/queue-handover.ts';
 import { explain } from '../../lib/errors.ts';

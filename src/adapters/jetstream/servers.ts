@@ -1,6 +1,7 @@
 /**
- * Reads JetStream's membership and the queue's stream, and carries out one step of core/calls/queue-membership.ts. It needs nats-server
- * 2.15, for evacuation. The subjects are in nats-server's jetstream_api.go.
+ * Reads JetStream's membership and the queue's stream, and carries out one step of
+ * core/calls/queue-membership.ts. It needs nats-server 2.15, for evacuation. The subjects are in
+ * nats-server's jetstream_api.go.
  */
 import { createHash } from 'node:crypto';
 import type { NatsConnection } from 'nats';
@@ -166,7 +167,10 @@ export class JetStreamServers implements QueueServers {
   }
 }
 
-/** Each server's report of the meta group, by its name. It ends early once the leader and all its peers have responded. */
+/**
+ * Each server's report of the meta group, by its name. It ends early once the leader and all its peers have
+ * responded.
+ */
 async function survey(connection: NatsConnection): Promise<Map<string, MetaGroup>> {
   const groups = new Map<string, MetaGroup>();
   const replies = await connection.requestMany('$SYS.REQ.SERVER.PING.JSZ', '', { maxWait: SURVEY_MS });
@@ -215,7 +219,9 @@ function peerIdOf(server: string): string {
   return Array.from(hash, (byte) => DIGITS[byte % DIGITS.length]).join('');
 }
 
-/** Groups store a hash of each server's name. After a restart, a server has no name for a peer that is down. */
+/**
+ * Groups store a hash of each server's name. After a restart, a server has no name for a peer that is down.
+ */
 class Names {
   readonly #byId: Map<string, string>;
 

@@ -55,7 +55,8 @@ export async function demandDelivery(
 ): Promise<void> {
   if (info.num_pending > 0) return;
   const { subjects, lastSeq = Infinity } = (await stateOf(manager, stream).catch(() => undefined)) ?? {};
-  // After a power failure, older servers keep such a consumer (https://github.com/nats-io/nats-server/issues/5412).
+  // After a power failure, older servers keep such a consumer
+  // (https://github.com/nats-io/nats-server/issues/5412).
   if (info.delivered.stream_seq > lastSeq)
     throw new Error(
       `the stream went back to message ${lastSeq}, and its consumer skips all up to ${info.delivered.stream_seq}; run nats consumer rm ${stream} ${info.name}, and then baton status`,

@@ -172,7 +172,8 @@ async function connectTo(server: string, login: SourceLogin, name: string): Prom
       if (!explain(error).startsWith('no response')) throw error;
       throw new Error(`${explain(error)}; if the server has handshake_first, set tls.handshakeFirst`);
     });
-  // As in dial.ts: the client ignores the scheme, and would check the certificate of an address against "localhost".
+  // As in dial.ts: the client ignores the scheme, and would check the certificate of an address against
+  // "localhost".
   const secure = {
     host,
     servername: isIP(host) === 0 ? host : '',

@@ -107,7 +107,10 @@ export class QueueStream {
     }
   }
 
-  /** Only an explicit setting lowers the number of replicas, and no setting lowers the size below the stored bytes: NATS would drop records. */
+  /**
+   * Only an explicit setting lowers the number of replicas, and no setting lowers the size below the stored
+   * bytes: NATS would drop records.
+   */
   async #enforce(session: Session, info: StreamInfo): Promise<StreamInfo> {
     const { maxBytes, replicas, isElastic } = this.#settings;
     const { config, state } = info;

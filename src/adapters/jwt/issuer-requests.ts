@@ -1,7 +1,7 @@
 /**
- * The requests of one fetch of an issuer's keys. They go through the proxy that the environment names. Callers
- * wait for these keys, and the proxy may have been set for another purpose, so a direct attempt follows if the
- * proxy fails or hangs.
+ * The requests of one fetch of an issuer's keys. They go through the proxy that the environment names.
+ * Callers wait for these keys, and the proxy may have been set for another purpose, so a direct attempt
+ * follows if the proxy fails or hangs.
  */
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -45,8 +45,8 @@ export class IssuerRequests {
 }
 
 /**
- * Runs the attempt through the proxy, and directly too unless that succeeds soon. The whole attempt is repeated,
- * because one response does not show whether the issuer or the proxy has sent it.
+ * Runs the attempt through the proxy, and directly too unless that succeeds soon. The whole attempt is
+ * repeated, because one response does not show whether the issuer or the proxy has sent it.
  * @throws BatonError `io`. Callers read its message, so only its cause names the proxy.
  */
 export async function eitherWay<T extends object>(

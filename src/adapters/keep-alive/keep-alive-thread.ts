@@ -13,7 +13,8 @@ const ignore = (): void => undefined;
 /** The main thread has the same login and certificate, and logs their problems. */
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger };
 
-// Under a CPU limit, the five threads of a garbage collection would use up the quota of several periods before this one runs.
+// Under a CPU limit, the five threads of a garbage collection would use up the quota of several periods
+// before this one runs.
 raiseThreadPriority();
 
 const { login, servers, tls, timing, sentMs } = workerData as ThreadData;

@@ -1,4 +1,7 @@
-/** Keep-alives from a thread of their own, which neither the main thread's work nor its garbage collection can block. */
+/**
+ * Keep-alives from a thread of their own, which neither the main thread's work nor its garbage collection can
+ * block.
+ */
 import type { Worker } from 'node:worker_threads';
 import { explain } from '../../lib/errors.ts';
 import { startThread } from '../../os/thread.ts';
@@ -40,7 +43,10 @@ export class ThreadKeepAlive implements KeepAlive {
     });
   }
 
-  /** Otherwise the thread starts with the first message. With little CPU that takes seconds, in which a term could end. */
+  /**
+   * Otherwise the thread starts with the first message. With little CPU that takes seconds, in which a term
+   * could end.
+   */
   start(): void {
     this.#thread ??= this.#newThread();
   }
@@ -52,7 +58,10 @@ export class ThreadKeepAlive implements KeepAlive {
     this.#post({ kind: 'messages', messages: copies });
   }
 
-  /** The NATS client writes to its socket in a microtask, so a message leaves only when the present work has ended. */
+  /**
+   * The NATS client writes to its socket in a microtask, so a message leaves only when the present work has
+   * ended.
+   */
   postpone(): void {
     if (this.#isPostponing) return;
     this.#isPostponing = true;

@@ -1,4 +1,7 @@
-/** Writes term and vote to the files hard-0 and hard-1 in turn, so that a crash during a write leaves the previous state in the other file. */
+/**
+ * Writes term and vote to the files hard-0 and hard-1 in turn, so that a crash during a write leaves the
+ * previous state in the other file.
+ */
 import { join } from 'node:path';
 import type { Files } from '../../ports/files.ts';
 import type { HardState } from '../../ports/log-store.ts';
@@ -37,7 +40,10 @@ export class HardStateFiles {
     this.#next = beside(this.#next);
   }
 
-  /** Writes both files anew if one is missing or shorter: a file that grows in place may lose its new end in a crash, and would count as damaged. */
+  /**
+   * Writes both files anew if one is missing or shorter: a file that grows in place may lose its new end in a
+   * crash, and would count as damaged.
+   */
   async replaceBoth(hard: HardState): Promise<void> {
     for (const _ of SLOTS) {
       await writeDurably(this.#path(), this.#seal(hard), this.#files);

@@ -4,24 +4,30 @@
  *   identity        who this directory belongs to
  *   hard-0, hard-1  term and vote, written alternately; each file has two copies
  *   snapshot        the state at one index
- *   log-<n>         segments of chained records (records.ts); a record replaces everything from its first index on
+ *   log-<n>         segments of chained records (records.ts); a record replaces everything from its first
+ *                   index on
  *   mark            how much of which segment was last known to be durable; written later, never synced
  *
  *   LF1  `save` resolves only after fdatasync of everything in the batch, in the order of the calls;
- *   LF2  term and vote are durable before any entry of that term is, by one write and one sync, because elections wait for it. A crash can
- *        only destroy what was being written, not the previous state in the other file; a single damage destroys one copy of two. A missing
- *        file is damage, because it may have been the latest;
- *   LF3  after one failed write or fsync nothing is written any more: the state of the page cache is unknown. A disk without room for a
- *        compaction's snapshot is no such failure: nobody relies on that file yet, and it is removed;
- *   LF4  a torn tail of the last segment is cut, anything else that fails its checksum is reported as damage, and the files
- *        of a damaged directory are kept aside, never edited;
- *   LF5  a log that is intact only up to a point before its mark has lost acknowledged entries: that is damage, not a torn tail. A power
- *        failure may leave an older mark; behind the mark, records.ts tells a torn tail from damage;
- *   LF6  data that a killed process left in the page cache is made durable before this replica relies on it. An fsync is not enough: after
- *        a failed one, pages count as written that are not on the disk. So term and vote, and a log that goes beyond its mark, are written
- *        anew (Rebello et al., Can Applications Recover from fsync Failures?, ATC '20);
- *   LF7  the commit index is taken from the log's records, where it stands beside the entries that it covers. Term and vote are written
- *        before those: after a crash in between, a commit index stored with them would cover entries that were about to be replaced.
+ *   LF2  term and vote are durable before any entry of that term is, by one write and one sync, because
+ *        elections wait for it. A crash can only destroy what was being written, not the previous state in
+ *        the other file; a single damage destroys one copy of two. A missing file is damage, because it may
+ *        have been the latest;
+ *   LF3  after one failed write or fsync nothing is written any more: the state of the page cache is unknown.
+ *        A disk without room for a compaction's snapshot is no such failure: nobody relies on that file yet,
+ *        and it is removed;
+ *   LF4  a torn tail of the last segment is cut, anything else that fails its checksum is reported as damage,
+ *        and the files of a damaged directory are kept aside, never edited;
+ *   LF5  a log that is intact only up to a point before its mark has lost acknowledged entries: that is
+ *        damage, not a torn tail. A power failure may leave an older mark; behind the mark, records.ts tells
+ *        a torn tail from damage;
+ *   LF6  data that a killed process left in the page cache is made durable before this replica relies on it.
+ *        An fsync is not enough: after a failed one, pages count as written that are not on the disk. So term
+ *        and vote, and a log that goes beyond its mark, are written anew (Rebello et al., Can Applications
+ *        Recover from fsync Failures?, ATC '20);
+ *   LF7  the commit index is taken from the log's records, where it stands beside the entries that it covers.
+ *        Term and vote are written before those: after a crash in between, a commit index stored with them
+ *        would cover entries that were about to be replaced.
  */
 import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
@@ -88,7 +94,10 @@ export class FileLogStore implements LogStore {
   #draining = false;
   #failed: Error | undefined;
 
-  /** Locks at once, so that a second replica ends before it opens artifacts, ports or the bus. @throws BatonError `io` */
+  /**
+   * Locks at once, so that a second replica ends before it opens artifacts, ports or the bus.
+   * @throws BatonError `io`
+   */
   constructor(directory: string, files: Files = nodeFiles) {
     this.#directory = directory;
     this.#files = files;
@@ -254,7 +263,8 @@ export class FileLogStore implements LogStore {
 
   async #write(batches: readonly SaveBatch[]): Promise<void> {
     let dirty = false;
-    // One write for all of them, with a record each, so that a torn record does not affect the ones before it.
+    // One write for all of them, with a record each, so that a torn record does not affect the ones before
+    // it.
     const records: Buffer[] = [];
     const writeRecords = async (): Promise<void> => {
       if (records.length > 0) await this.#writeOut(Buffer.concat(records.splice(0)));
@@ -361,7 +371,11 @@ export class FileLogStore implements LogStore {
     });
   }
 
-  /** LF3. @throws BatonError `no-capacity` when the disk has no room for it: the log stays as it is, and the store continues */
+  /**
+   * LF3.
+   * @throws BatonError `no-capacity` when the disk has no room for it: the log stays as it is, and the store
+   *   continues
+   */
   async #writeNextSnapshot(snapshot: StoredSnapshot): Promise<void> {
     let full: unknown;
     await this.#guard(async () => {

@@ -1,9 +1,11 @@
 /**
  * Reads a replica's directory and tells a torn write from damage. It changes nothing.
  *
- *   - a segment's first record has everything that was kept, so segments before the last one with an intact first record are ignored;
- *   - nothing in a segment is acknowledged before the older segments are durably removed. So if an older one exists, a newer one without an
- *     intact first record is ignored, unless the mark, which is written later still, names it;
+ *   - a segment's first record has everything that was kept, so segments before the last one with an intact
+ *     first record are ignored;
+ *   - nothing in a segment is acknowledged before the older segments are durably removed. So if an older one
+ *     exists, a newer one without an intact first record is ignored, unless the mark, which is written later
+ *     still, names it;
  *   - a torn tail was never acknowledged, and is cut, unless the log is then shorter than its mark;
  *   - anything else that fails its checksum is damage.
  */
@@ -39,8 +41,9 @@ export interface StoredDirectory {
   readonly hardState: HardState;
   readonly hardSeq: number;
   /**
-   * The file in which term and vote are written anew, because the latest ones may be in the page cache alone. The other file keeps a state
-   * that is on the disk. A file of an earlier version, with one page, may hold the only copy, so the other file is written first.
+   * The file in which term and vote are written anew, because the latest ones may be in the page cache alone.
+   * The other file keeps a state that is on the disk. A file of an earlier version, with one page, may hold
+   * the only copy, so the other file is written first.
    */
   readonly slotToRenew: Slot;
   /** One of the two is missing or of an earlier version, which wrote one page. */
@@ -49,8 +52,8 @@ export interface StoredDirectory {
   readonly entries: StoredEntry[];
   readonly end: LogEnd;
   /**
-   * The log has to be written anew: a crash left entries that the snapshot covers, a partial first record, or records that were never
-   * acknowledged.
+   * The log has to be written anew: a crash left entries that the snapshot covers, a partial first record, or
+   * records that were never acknowledged.
    */
   readonly isStale: boolean;
 }
@@ -101,14 +104,16 @@ export function readDirectory(files: Files, directory: string): StoredDirectory 
   const base = snapshot?.index ?? 0;
   const replayed = log.entries.length;
   const entries = snapshot === undefined ? log.entries : beyond(snapshot, log.entries);
-  // Term and vote are durable before the entries of that term. So entries of a later term show that they are lost, not torn.
+  // Term and vote are durable before the entries of that term. So entries of a later term show that they are
+  // lost, not torn.
   if ((entries.at(-1)?.term ?? 0) > hard.state.term) return 'hard-0 and hard-1';
   if (entries.length > 0 && entries[0]?.index !== base + 1) return 'log (a gap after the snapshot)';
   // Committed entries were stored. If they are missing here, they were in a snapshot that is lost.
   if (log.commit > base + entries.length) return 'snapshot (committed entries are missing)';
   return {
     identity,
-    // The commit index comes from the log: after a crash, one stored with term and vote could cover entries that were to be replaced.
+    // The commit index comes from the log: after a crash, one stored with term and vote could cover entries
+    // that were to be replaced.
     hardState: { ...hardStateBeside(snapshot, hard.state), commit: log.commit },
     hardSeq: hard.seq,
     slotToRenew: hard.isOnePage ? beside(hard.slot) : hard.slot,
@@ -121,8 +126,8 @@ export function readDirectory(files: Files, directory: string): StoredDirectory 
 }
 
 /**
- * A compaction runs ahead of waiting saves, so the snapshot may be of a term that was not saved yet. A vote in that term would have been
- * sent only after that save, so there was none.
+ * A compaction runs ahead of waiting saves, so the snapshot may be of a term that was not saved yet. A vote
+ * in that term would have been sent only after that save, so there was none.
  */
 function hardStateBeside(snapshot: StoredSnapshot | undefined, hard: HardState): HardState {
   return snapshot === undefined || snapshot.term <= hard.term
@@ -176,7 +181,8 @@ function readHardState(read: (name: Slot) => Buffer | undefined): ReadHardState 
       if (last === undefined || page.seq >= last.seq) last = { ...page, slot, isOnePage };
   }
   if (last === undefined) return SLOTS.join(' and ');
-  // The lost one may have been the latest. Not if the other has one page: an earlier version wrote the same to both files.
+  // The lost one may have been the latest. Not if the other has one page: an earlier version wrote the same
+  // to both files.
   return lost === undefined || last.isOnePage ? last : lost;
 }
 
@@ -198,7 +204,9 @@ function readSnapshot(bytes: Buffer | undefined): StoredSnapshot | 'damaged' | u
   return { index, term, data: content.subarray(16) };
 }
 
-/** Reads the mark, which records how far the log was acknowledged. Undefined: there is none, or it was torn. */
+/**
+ * Reads the mark, which records how far the log was acknowledged. Undefined: there is none, or it was torn.
+ */
 function readMark(bytes: Buffer | undefined): { segment: number; bytes: number } | undefined {
   const content = bytes === undefined ? undefined : unseal(bytes);
   if (content === undefined) return undefined;

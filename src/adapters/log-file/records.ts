@@ -3,13 +3,14 @@
  *
  *   record = length u32 | header crc u32 | payload | payload crc u32          (little endian)
  *
- * The header's checksum covers the length and the chain so far, the payload's continues it. This distinguishes a damaged length from a
- * record that a crash cut short:
+ * The header's checksum covers the length and the chain so far, the payload's continues it. This
+ * distinguishes a damaged length from a record that a crash cut short:
  *
  *   TT1  fewer bytes left than a record needs, with a good header or none: torn, cut;
- *   TT2  one of the sectors that a record lies in reads zeros: torn. The file had grown before all of its data was written, and no sync had
- *        returned, since a sync would have written that sector. Only the record's own sectors are checked: a missing sector after it does
- *        not show whether this record was acknowledged and damaged later;
+ *   TT2  one of the sectors that a record lies in reads zeros: torn. The file had grown before all of its
+ *        data was written, and no sync had returned, since a sync would have written that sector. Only the
+ *        record's own sectors are checked: a missing sector after it does not show whether this record was
+ *        acknowledged and damaged later;
  *   TT3  anything else that fails a checksum: damage, and nothing is cut.
  */
 import { assert } from '../../lib/assert.ts';
@@ -69,7 +70,9 @@ export function scanSegment(bytes: Buffer, segment: number): SegmentScan {
   return end('whole');
 }
 
-/** TT2, for the sectors that hold these bytes. Earlier bytes in the first sector may have been written before. */
+/**
+ * TT2, for the sectors that hold these bytes. Earlier bytes in the first sector may have been written before.
+ */
 function lacksSector(bytes: Uint8Array, from: number, to: number): boolean {
   for (let at = from; at < to;) {
     const next = at - (at % SECTOR_BYTES) + SECTOR_BYTES;

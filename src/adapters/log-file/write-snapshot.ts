@@ -6,7 +6,10 @@ import { Sealing } from './records.ts';
 /** A snapshot is checksummed and written in pieces of this size, each a fraction of a millisecond. */
 const PIECE_BYTES = 128 * 1024;
 
-/** Writes in pieces, so that a large snapshot does not block other work. The file is durable when this resolves. */
+/**
+ * Writes in pieces, so that a large snapshot does not block other work. The file is durable when this
+ * resolves.
+ */
 export async function writeSnapshot(
   files: Files,
   path: string,

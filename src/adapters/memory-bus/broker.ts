@@ -1,6 +1,6 @@
 /**
- * The bus inside one process (`baton dev`): NATS' subjects, at most once, no responders, asynchronous delivery. There is no
- * connection to lose, so it is always up.
+ * The bus inside one process (`baton dev`): NATS' subjects, at most once, no responders, asynchronous
+ * delivery. There is no connection to lose, so it is always up.
  */
 import { assert } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';

@@ -22,13 +22,19 @@ export interface Login {
 
 /** Short, so that the next server is tried soon if this one is down. */
 const GREETING_MS = 2_000;
-/** A server that has greeted is up. On a slow machine, handshakes that are abandoned early keep it too busy to complete any. */
+/**
+ * A server that has greeted is up. On a slow machine, handshakes that are abandoned early keep it too busy to
+ * complete any.
+ */
 const HANDSHAKE_MS = 30_000;
 const PING_INTERVAL_MS = 500;
 export const PINGS_OUT = 2;
 const DEFAULT_PORT = 4222;
 
-/** A server with `pinned_certs` completes the handshake with any other key, and then closes the connection without a reason. */
+/**
+ * A server with `pinned_certs` completes the handshake with any other key, and then closes the connection
+ * without a reason.
+ */
 export class KeyRefusedError extends Error {}
 
 export const inboxOf = ({ user }: Login): string => `_INBOX_${user}`;
@@ -43,7 +49,8 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
   const address = addressOf(server);
   const { host } = address;
   await probe(address, identity);
-  // The client would wait at each dead address of a name. With an identity, it verifies the name wherever it connects.
+  // The client would wait at each dead address of a name. With an identity, it verifies the name wherever it
+  // connects.
   const working = identity && (await workingAddress(address, AbortSignal.timeout(GREETING_MS)));
   return connect({
     servers: working === undefined ? server : joinHostPort(working.address, address.port),
@@ -58,7 +65,8 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
     timeout: HANDSHAKE_MS,
     // By itself the client ignores the scheme.
     ...(server.startsWith('tls:') && { tls: {} }),
-    // The client hands these to node:tls. By itself it would check the certificate of an address against "localhost".
+    // The client hands these to node:tls. By itself it would check the certificate of an address against
+    // "localhost".
     ...(identity && { tls: identity.clientOptions(host) as TlsOptions, resolve: false }),
     // Otherwise the client captures a stack trace for each request.
     noAsyncTraces: true,
@@ -80,8 +88,9 @@ export async function dial(server: string, login: Login): Promise<NatsConnection
 }
 
 /**
- * Waits for the server's greeting, after which TLS begins (https://docs.nats.io/reference/reference-protocols/nats-protocol#info). The
- * client would keep its socket to a server that never greets, and does not say what is wrong with a certificate.
+ * Waits for the server's greeting, after which TLS begins
+ * (https://docs.nats.io/reference/reference-protocols/nats-protocol#info). The client would keep its socket
+ * to a server that never greets, and does not say what is wrong with a certificate.
  * @param identity `any`: TLS is not checked
  * @returns the server's certificate, if it was checked
  */

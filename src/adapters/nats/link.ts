@@ -1,16 +1,20 @@
 /**
  * Keeps one user connected to one of several NATS servers, with its subscriptions.
  *
- *   NL1  it connects only to the servers that its configuration names, never to those that a server announces;
- *   NL2  the connection to a server that misses three pings is closed at once, and what was not sent yet is lost. An only server on
- *        this machine, with TLS, may miss more: it can only be slow, and new handshakes would make it slower;
+ *   NL1  it connects only to the servers that its configuration names, never to those that a server
+ *        announces;
+ *   NL2  the connection to a server that misses three pings is closed at once, and what was not sent yet is
+ *        lost. An only server on this machine, with TLS, may miss more: it can only be slow, and new
+ *        handshakes would make it slower;
  *   NL3  it returns to its first server, and leaves one that says that it is about to stop
- *        (https://docs.nats.io/running-a-nats-service/nats_admin/lame_duck_mode). The new connection subscribes before the old one ends,
- *        so nobody hears "no responders";
- *   NL4  it returns only after a message has come from the present server through the first: that one may be up, and cut off from the others;
+ *        (https://docs.nats.io/running-a-nats-service/nats_admin/lame_duck_mode). The new connection
+ *        subscribes before the old one ends, so nobody hears "no responders";
+ *   NL4  it returns only after a message has come from the present server through the first: that one may be
+ *        up, and cut off from the others;
  *   NL5  it leaves a server that its configuration no longer names in the same way;
- *   NL6  after a second without a beacon it also connects to its other servers, and moves to one that has beacons. NATS forwards a message
- *        only once, so one broken route hides the leader from a sound server. It does not return to a server without beacons.
+ *   NL6  after a second without a beacon it also connects to its other servers, and moves to one that has
+ *        beacons. NATS forwards a message only once, so one broken route hides the leader from a sound
+ *        server. It does not return to a server without beacons.
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import {
@@ -42,9 +46,15 @@ const RETURN_MS = 2_000;
 const LONGEST_RETURN_MS = 30_000;
 const ECHO_MS = 150;
 const ECHOES = 4;
-/** The pings that an only server on this machine may miss. It can only be slow, and new TLS handshakes would slow it further (NL2). */
+/**
+ * The pings that an only server on this machine may miss. It can only be slow, and new TLS handshakes would
+ * slow it further (NL2).
+ */
 const LOCAL_PINGS_OUT = 60;
-/** A message that is under way during a move may be lost or come twice. So it waits for this silence, but not for long. */
+/**
+ * A message that is under way during a move may be lost or come twice. So it waits for this silence, but not
+ * for long.
+ */
 const QUIET_MS = 10;
 const QUIET_WAIT_MS = 1_000;
 /** Requests that were sent before a move still get their answers. */
@@ -137,7 +147,10 @@ export class NatsLink {
     await Promise.allSettled([...this.#wires].map(({ connection }) => connection.close()));
   }
 
-  /** Tries the server that was tried longest ago: a host that is down answers nothing until the timeout, and by then this process would count as dead. */
+  /**
+   * Tries the server that was tried longest ago: a host that is down answers nothing until the timeout, and
+   * by then this process would count as dead.
+   */
   async #connect(): Promise<void> {
     const { user } = this.#options;
     const triedMs = (server: string): number => this.#triedMs.get(server) ?? Number.NEGATIVE_INFINITY;
@@ -251,7 +264,10 @@ export class NatsLink {
     wire.isReturning = false;
   }
 
-  /** Moves the connection away from a server that is about to stop (NL3), or that the configuration no longer names (NL5). */
+  /**
+   * Moves the connection away from a server that is about to stop (NL3), or that the configuration no longer
+   * names (NL5).
+   */
   async #leave(wire: Wire): Promise<void> {
     const mustLeave = (): boolean => wire.isStopping || !this.#servers.includes(wire.server);
     wire.isLeaving = true;

@@ -1,4 +1,7 @@
-/** The certificates of the NATS servers. An open connection would not show a renewal, so each look is a handshake of its own. */
+/**
+ * The certificates of the NATS servers. An open connection would not show a renewal, so each look is a
+ * handshake of its own.
+ */
 import type { X509Certificate } from 'node:crypto';
 import type { Identity } from '../../tls/identity.ts';
 import { isCertificateError } from '../../tls/trust.ts';
@@ -17,7 +20,8 @@ export function watchServerCertificates(
   let { servers } = list;
   list.onServers?.((next) => void (servers = next));
   let seen = new Map<string, X509Certificate | undefined>();
-  // A refused certificate has probably expired, and must still be reported. That of a server that is down is dropped.
+  // A refused certificate has probably expired, and must still be reported. That of a server that is down is
+  // dropped.
   const certificateAt = (server: string): Promise<X509Certificate | undefined> =>
     probe(addressOf(server), identity).catch((error: unknown) =>
       isCertificateError(error) ? seen.get(server) : undefined,

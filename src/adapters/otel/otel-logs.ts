@@ -1,6 +1,7 @@
 /**
- * The log exporter port on OpenTelemetry's OTLP exporters. The SDK's batch processor is not used: its one queue is bounded in lines, so
- * a noisy function would displace the lines of others. Import this module only when the export is on ({@link ./start-log-export.ts}).
+ * The log exporter port on OpenTelemetry's OTLP exporters. The SDK's batch processor is not used: its one
+ * queue is bounded in lines, so a noisy function would displace the lines of others. Import this module only
+ * when the export is on ({@link ./start-log-export.ts}).
  */
 import { diag, DiagLogLevel } from '@opentelemetry/api';
 import * as grpc from '@opentelemetry/exporter-logs-otlp-grpc';
@@ -31,8 +32,9 @@ const REASON_CHARS = 300;
 let rejection: Rejection | undefined;
 
 /**
- * An exporter reports a partial success (https://opentelemetry.io/docs/specs/otlp/#partial-success) only to `diag`, in the same turn as it
- * calls back with a success (otlp-export-delegate.js of @opentelemetry/otlp-exporter-base).
+ * An exporter reports a partial success (https://opentelemetry.io/docs/specs/otlp/#partial-success) only to
+ * `diag`, in the same turn as it calls back with a success (otlp-export-delegate.js of
+ * @opentelemetry/otlp-exporter-base).
  */
 function noteRejection(message: string, json: unknown): void {
   if (!message.includes('Partial Success') || typeof json !== 'string') return;

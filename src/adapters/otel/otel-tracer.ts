@@ -1,6 +1,7 @@
 /**
- * The tracer port on OpenTelemetry's SDK. Spans are handed to it after their request has ended, with the ids that were already sent on.
- * The SDK takes long to load, so import this module only when tracing is on ({@link ./start-tracer.ts}).
+ * The tracer port on OpenTelemetry's SDK. Spans are handed to it after their request has ended, with the ids
+ * that were already sent on. The SDK takes long to load, so import this module only when tracing is on
+ * ({@link ./start-tracer.ts}).
  */
 import * as api from '@opentelemetry/api';
 import * as grpc from '@opentelemetry/exporter-trace-otlp-grpc';

@@ -1,4 +1,7 @@
-/** Loads OpenTelemetry's SDK if tracing is on. It has a bundle of its own, and costs nothing while tracing is off. */
+/**
+ * Loads OpenTelemetry's SDK if tracing is on. It has a bundle of its own, and costs nothing while tracing is
+ * off.
+ */
 import { explain } from '../../lib/errors.ts';
 import type { Logger } from '../../ports/system.ts';
 import type { Tracer } from '../../ports/tracer.ts';

@@ -1,6 +1,7 @@
 /**
- * Notices that a worker ended with lines unsaved. The file `running` exists from its start to its clean end, has the time of
- * the last save, and lists the sandboxes. The next start renames it to `FROM-TO-CURSOR.crash`, which needs no free space.
+ * Notices that a worker ended with lines unsaved. The file `running` exists from its start to its clean end,
+ * has the time of the last save, and lists the sandboxes. The next start renames it to
+ * `FROM-TO-CURSOR.crash`, which needs no free space.
  */
 import { mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +13,10 @@ import type { CrashMarker } from '../../ports/output-file.ts';
 const CRASH_NAME = /^(\d+)-(\d+)-(\d+)\.crash$/;
 /** Sandbox, uid, function and revision. A crash may leave an incomplete line. */
 const LISTED = /^([a-z\d](?:[a-z\d-]{0,61}[a-z\d])?) ([1-9]\d*) (\S+) (\d+)\n/gm;
-/** If the machine crashed, saved lines are lost too: by default, Linux writes them to the disk within this time. */
+/**
+ * If the machine crashed, saved lines are lost too: by default, Linux writes them to the disk within this
+ * time.
+ */
 const PAGE_CACHE_MS = 35_000;
 /** Beyond this, the oldest periods are joined. */
 const MAX_CRASHES = 32;

@@ -1,4 +1,7 @@
-/** The directory with one function's output: its segments, and `function.json` with its name and the account of its discarded lines. */
+/**
+ * The directory with one function's output: its segments, and `function.json` with its name and the account
+ * of its discarded lines.
+ */
 import { constants } from 'node:fs';
 import { mkdir, open, readdir, readFile, rm, stat, writeFile, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,7 +1,9 @@
 /**
- * The output of sandboxes in `output/UID/`, one directory for each function. Nothing is synced: a crash of the machine may cost the last lines.
+ * The output of sandboxes in `output/UID/`, one directory for each function. Nothing is synced: a crash of
+ * the machine may cost the last lines.
  *
- *   OF1  to make room, the function that uses the most loses its oldest segment, so a function within an equal share loses nothing;
+ *   OF1  to make room, the function that uses the most loses its oldest segment, so a function within an
+ *        equal share loses nothing;
  *   OF2  the files leave a reserve of the disk to the worker's state and artifacts.
  */
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises';

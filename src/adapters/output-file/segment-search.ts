@@ -1,4 +1,7 @@
-/** Searches segments in order. It skips those that their times or their index exclude, and decodes only lines with a text of the query. */
+/**
+ * Searches segments in order. It skips those that their times or their index exclude, and decodes only lines
+ * with a text of the query.
+ */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogSearch } from '../../core/worker/log-search.ts';

@@ -1,9 +1,10 @@
 /**
- * A segment is a file of one function's output, named after its first cursor. Each line has seven fields, separated by tabs: cursor, time,
- * sandbox, `r` and the revision, stream, call id, and the text as it was written. A crash may leave an incomplete last line.
+ * A segment is a file of one function's output, named after its first cursor. Each line has seven fields,
+ * separated by tabs: cursor, time, sandbox, `r` and the revision, stream, call id, and the text as it was
+ * written. A crash may leave an incomplete last line.
  *
- * A closed segment has a second file, its index (word-index.ts). The name of that file describes the segment, so that a worker's start
- * reads neither.
+ * A closed segment has a second file, its index (word-index.ts). The name of that file describes the segment,
+ * so that a worker's start reads neither.
  */
 import type { LogRecord } from '../../core/model/messages/query.ts';
 import type { LineRange, LineRun } from '../../core/worker/log-search.ts';
@@ -67,7 +68,11 @@ export function encodeLines(lines: readonly LogRecord[]): Buffer {
 export const completeLinesOf = (content: Buffer): Buffer =>
   content.subarray(0, content.lastIndexOf(NEWLINE) + 1);
 
-/** The lines that contain one of the texts. @param content complete lines @param texts the empty text is in every line */
+/**
+ * The lines that contain one of the texts.
+ * @param content complete lines
+ * @param texts the empty text is in every line
+ */
 export function runOf(uid: FunctionUid, content: Buffer, texts: readonly string[]): LineRun {
   const found = texts.flatMap((text) => lineStarts(content, text));
   const starts = texts.length === 1 ? found : [...new Set(found)].sort((a, b) => a - b);

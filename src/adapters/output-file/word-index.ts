@@ -1,6 +1,6 @@
 /**
- * A Bloom filter of the words in a segment, such as call ids and sandbox ids. A word is a run of letters, digits, `_` and `-`. All bits of
- * a word are in one cell of 4 bytes, so a test reads only those.
+ * A Bloom filter of the words in a segment, such as call ids and sandbox ids. A word is a run of letters,
+ * digits, `_` and `-`. All bits of a word are in one cell of 4 bytes, so a test reads only those.
  */
 import type { FileHandle } from 'node:fs/promises';
 
@@ -38,7 +38,10 @@ export function indexOf(content: Buffer): Buffer {
   return Buffer.from(cells.buffer);
 }
 
-/** False only if the segment does not contain the text between two characters that belong to no word. Tests its longest word. */
+/**
+ * False only if the segment does not contain the text between two characters that belong to no word. Tests
+ * its longest word.
+ */
 export async function mayContain(index: FileHandle, segmentBytes: number, text: string): Promise<boolean> {
   const [word = ''] = text.split(/[^\w-]/).sort((a, b) => b.length - a.length);
   let hash: number = FNV.basis;

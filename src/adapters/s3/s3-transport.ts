@@ -50,7 +50,8 @@ export class S3Transport {
         signal: abortSignal,
         headersTimeout: requestTimeout ?? null,
         bodyTimeout: requestTimeout ?? null,
-        // More than a range. undici fails an assertion if a store closes the connection while a full buffer has paused its parser.
+        // More than a range. undici fails an assertion if a store closes the connection while a full buffer
+        // has paused its parser.
         highWaterMark: MAX_RESPONSE_BYTES,
       });
       const length = Number(response.headers['content-length'] ?? Infinity);
@@ -94,7 +95,9 @@ async function wholeBody(body: AsyncIterable<Buffer>): Promise<Buffer[]> {
   return pieces;
 }
 
-/** Waits for the first piece, so that a range without any bytes fails as a request, and is repeated like one. */
+/**
+ * Waits for the first piece, so that a range without any bytes fails as a request, and is repeated like one.
+ */
 async function streamedRange(body: Readable): Promise<AsyncIterable<Buffer>> {
   const rest: AsyncIterator<Buffer> = body[Symbol.asyncIterator]();
   return untilInterrupted(await rest.next(), rest);

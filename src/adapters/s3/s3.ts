@@ -54,7 +54,8 @@ class S3Bucket implements Bucket {
     // The library is bundled, so its notice about later versions is of no use to an operator.
     process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
     this.#client = new S3Client({
-      // With these, the library contacts no default endpoint and no instance metadata service, whatever the environment says.
+      // With these, the library contacts no default endpoint and no instance metadata service, whatever the
+      // environment says.
       endpoint: place.endpoint,
       region: place.region,
       credentials: { accessKeyId, secretAccessKey, ...(sessionToken !== '' && { sessionToken }) },
@@ -62,7 +63,8 @@ class S3Bucket implements Bucket {
       forcePathStyle: true,
       useFipsEndpoint: false,
       useDualstackEndpoint: false,
-      // Many compatible stores reject the checksum headers (https://github.com/aws/aws-sdk-js-v3/issues/6810).
+      // Many compatible stores reject the checksum headers
+      // (https://github.com/aws/aws-sdk-js-v3/issues/6810).
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       expectContinueHeader: false,

@@ -1,4 +1,6 @@
-/** Implements ports/secret-crypto.ts with node:crypto: AES-256-GCM, X25519, and HKDF and HMAC with SHA-256. */
+/**
+ * Implements ports/secret-crypto.ts with node:crypto: AES-256-GCM, X25519, and HKDF and HMAC with SHA-256.
+ */
 import {
   createCipheriv,
   createDecipheriv,
@@ -51,7 +53,10 @@ export function decrypt(key: Uint8Array, context: string, bytes: Uint8Array): Bu
 export const derive = (key: Uint8Array, purpose: string): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', key, '', purpose, KEY_BYTES));
 
-/** The X25519 key pair of one process. A key agreement costs far more than the encryption after it, so the results are kept. */
+/**
+ * The X25519 key pair of one process. A key agreement costs far more than the encryption after it, so the
+ * results are kept.
+ */
 class KeyPair {
   /** Base64url. */
   readonly publicKey: string;

@@ -1,11 +1,15 @@
 /**
- * One connection that the simulated workers of one process share. Each subject is subscribed to once, and messages that are published at
- * about the same time are sent together. The connection is closed by its creator.
+ * One connection that the simulated workers of one process share. Each subject is subscribed to once, and
+ * messages that are published at about the same time are sent together. The connection is closed by its
+ * creator.
  */
 import type { Bus, BusMessage, BusSubscription } from '../../ports/bus.ts';
 import type { Clock } from '../../ports/system.ts';
 
-/** Deliveries in one turn: thousands of workers answer a new leader, and the first answers should not wait for the last. */
+/**
+ * Deliveries in one turn: thousands of workers answer a new leader, and the first answers should not wait for
+ * the last.
+ */
 const DELIVERIES_PER_TURN = 24;
 
 /** A turn that took less was for messages without consequences, such as the beacon of a known leader. */
@@ -88,8 +92,9 @@ export function sharedBus(
 }
 
 /**
- * Delivers every message to all its handlers, in order of arrival and a few per turn. After a long turn it pauses for as long, so that
- * thousands of workers that answer a new leader leave the machine some time for others. It does not pause while more messages wait.
+ * Delivers every message to all its handlers, in order of arrival and a few per turn. After a long turn it
+ * pauses for as long, so that thousands of workers that answer a new leader leave the machine some time for
+ * others. It does not pause while more messages wait.
  */
 function inTurns(
   clock: Pick<Clock, 'soon' | 'after' | 'now'>,

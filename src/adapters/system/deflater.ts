@@ -1,4 +1,7 @@
-/** All responses share a few zlib streams, so a response that waits for its function or its caller holds none (ADR 85). */
+/**
+ * All responses share a few zlib streams, so a response that waits for its function or its caller holds none
+ * (ADR 85).
+ */
 import { constants, crc32, createDeflateRaw, type DeflateRaw } from 'node:zlib';
 import { limits } from '../../lib/limits.ts';
 import { discard } from '../../os/garbage.ts';
@@ -7,7 +10,10 @@ import type { Clock, Timer } from '../../ports/system.ts';
 
 /** Half of libuv's threads. Files, name lookups and JWTs need the others. */
 const LANES = 2;
-/** Each lane takes one piece in a turn of the event loop, so the wait depends on the number of pieces, however small they are. */
+/**
+ * Each lane takes one piece in a turn of the event loop, so the wait depends on the number of pieces, however
+ * small they are.
+ */
 const QUEUED_PIECES = 2 * LANES;
 const BUSY_PIECES = 32 * LANES;
 /** The default, 6, needs two thirds more CPU for a twentieth fewer bytes. */

@@ -1,7 +1,8 @@
 /**
  * One process per directory, by two locks:
  *
- *   - the kernel's, on the directory itself. It holds between containers, ends with its holder, and is not part of a copy;
+ *   - the kernel's, on the directory itself. It holds between containers, ends with its holder, and is not
+ *     part of a copy;
  *   - a file that names the holder by pid and start time. It is the only one on hosts without the first.
  */
 import { spawnSync } from 'node:child_process';
@@ -48,7 +49,8 @@ function openLocked(directory: string): number | undefined {
     }
   }
   const descriptor = openSync(directory, 'r');
-  // Node has no flock(2). The lock belongs to the open file, so it stays after the program that inherited the descriptor has ended.
+  // Node has no flock(2). The lock belongs to the open file, so it stays after the program that inherited the
+  // descriptor has ended.
   const { status, stderr } = spawnSync('flock', ['-xn', '3'], {
     stdio: ['ignore', 'ignore', 'pipe', descriptor],
   });

@@ -1,4 +1,7 @@
-/** A durable, atomic write through the port `Files`, so that the simulator can crash a process between its steps. */
+/**
+ * A durable, atomic write through the port `Files`, so that the simulator can crash a process between its
+ * steps.
+ */
 import { dirname } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import type { Files } from '../../ports/files.ts';

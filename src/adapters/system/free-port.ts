@@ -1,4 +1,6 @@
-/** A port that the system says is free now; for `baton dev`, whose addresses must be known before it listens. */
+/**
+ * A port that the system says is free now; for `baton dev`, whose addresses must be known before it listens.
+ */
 import { createServer } from 'node:net';
 
 export function freePort(host: string): Promise<number> {

@@ -15,8 +15,8 @@ const MOST_PIECES = 256;
 const LAST_WORDS_MS = 1_000;
 
 /**
- * Standard output without blocking. pino's own destination ends the process when a disk is full, or keeps it from exiting. Here a failed
- * write is repeated, and its lines are lost when the process exits.
+ * Standard output without blocking. pino's own destination ends the process when a disk is full, or keeps it
+ * from exiting. Here a failed write is repeated, and its lines are lost when the process exits.
  */
 class StandardOutput implements DestinationStream {
   /** Each piece has complete lines. */

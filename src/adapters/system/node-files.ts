@@ -23,8 +23,8 @@ import { systemClock } from '../../os/clock.ts';
 import { lockDirectory } from './directory-lock.ts';
 
 /**
- * Writes up to this size are synchronous: they take some microseconds, and another thread would take ten times as long. Larger writes and
- * syncs go to another thread.
+ * Writes up to this size are synchronous: they take some microseconds, and another thread would take ten
+ * times as long. Larger writes and syncs go to another thread.
  */
 const WRITTEN_AT_ONCE_BYTES = 16 * 1024;
 
@@ -38,8 +38,8 @@ const syncElsewhere = promisify(fdatasync);
 const closeElsewhere = promisify(close);
 
 async function openFile(path: string, how: keyof typeof FLAGS, mayBlock: () => boolean): Promise<OpenFile> {
-  // An overwrite is a page or two, and a vote waits for it. On a machine that has just lost a leader, the disk
-  // takes less time than the way to another thread and back.
+  // An overwrite is a page or two, and a vote waits for it. On a machine that has just lost a leader, the
+  // disk takes less time than the way to another thread and back.
   const isAtHand = (): boolean => how === 'overwrite' && mayBlock();
   const opened = isAtHand() ? openSync(path, FLAGS[how]) : await openElsewhere(path, FLAGS[how]);
   let isOpen = true;

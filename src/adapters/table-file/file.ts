@@ -1,5 +1,6 @@
 /**
- * The table file as a file: a temporary one beside it, then a rename. It is a cache, so only content that changes rarely is synced.
+ * The table file as a file: a temporary one beside it, then a rename. It is a cache, so only content that
+ * changes rarely is synced.
  *
  *   "as of <boot> <milliseconds since that boot>[ <CRC-32 of the content>]\n", content
  *
@@ -64,7 +65,10 @@ export class FileTable implements TableFile {
     }
   }
 
-  /** Undefined if it was saved under another boot, or at a time in the future: some containers count uptime from their own start. */
+  /**
+   * Undefined if it was saved under another boot, or at a time in the future: some containers count uptime
+   * from their own start.
+   */
   #since(boot: string, atMs: number): number | undefined {
     const ageMs = this.#uptime.now() - atMs;
     return boot === this.#uptime.boot && ageMs >= 0 ? ageMs : undefined;

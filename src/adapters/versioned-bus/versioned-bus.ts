@@ -1,5 +1,6 @@
 /**
- * Adds the bus version to every payload that is sent, and checks and removes it from what is received (wire/bus-version.ts).
+ * Adds the bus version to every payload that is sent, and checks and removes it from what is received
+ * (wire/bus-version.ts).
  *
  *   VB1  a payload whose version is neither our own nor next to it is ignored, with one warning per sender;
  *   VB2  a request whose reply is ignored fails when its time is over, as if there had been none.

@@ -1,4 +1,7 @@
-/** Calls a receiver of alerts. It follows no redirect, and quotes no response body, which could repeat the secret URL. This module is loaded on demand. */
+/**
+ * Calls a receiver of alerts. It follows no redirect, and quotes no response body, which could repeat the
+ * secret URL. This module is loaded on demand.
+ */
 import { STATUS_CODES } from 'node:http';
 import type { Dispatcher } from 'undici';
 import type { Payload } from '../../core/alerts/formats.ts';

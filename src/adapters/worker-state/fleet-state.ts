@@ -1,7 +1,7 @@
 /**
- * The states of all workers of a fleet in one file. Each save adds a line, and a worker's last line counts. Saves of one turn, as when a
- * new leader is heard, become durable together by one short write and one sync. Both are synchronous, because thousands of waits for
- * another thread would take long.
+ * The states of all workers of a fleet in one file. Each save adds a line, and a worker's last line counts.
+ * Saves of one turn, as when a new leader is heard, become durable together by one short write and one sync.
+ * Both are synchronous, because thousands of waits for another thread would take long.
  */
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import * as z from 'zod';

@@ -1,9 +1,11 @@
 /**
- * A worker's state in a small file with two pairs of slots, which are overwritten alternately. A new leader waits for this: workers persist
- * its fence before they act under it. So a save is one short write in place, without a new file.
+ * A worker's state in a small file with two pairs of slots, which are overwritten alternately. A new leader
+ * waits for this: workers persist its fence before they act under it. So a save is one short write in place,
+ * without a new file.
  *
- *   WS1  `save` resolves once both slots of a pair are on the disk: a crash can only destroy the pair that was being written, and the other
- *        one has the previous state; a single damage destroys one slot of two;
+ *   WS1  `save` resolves once both slots of a pair are on the disk: a crash can only destroy the pair that
+ *        was being written, and the other one has the previous state; a single damage destroys one slot of
+ *        two;
  *   WS2  the latest readable slot counts; a file without a readable slot is damaged.
  */
 import * as z from 'zod';

@@ -53,7 +53,10 @@ interface Mention {
   readonly path?: string;
 }
 
-/** `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes `*.pr-12.example.com`. */
+/**
+ * `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes
+ * `*.pr-12.example.com`.
+ */
 export const inPreview = (pattern: string, preview: string): string =>
   pattern.replace(/^(\*\.)?/, `$1${preview}.`);
 

@@ -1,6 +1,6 @@
 /**
- * The replies to the reads with which a command checks its functions before it changes them. The checks run one
- * after another, because they print and ask in order. With shared replies, they wait for no round trip.
+ * The replies to the reads with which a command checks its functions before it changes them. The checks run
+ * one after another, because they print and ask in order. With shared replies, they wait for no round trip.
  */
 import type { UnaryMethod } from '../methods/types.ts';
 

@@ -1,6 +1,7 @@
 /**
- * The listener of `baton dashboard`. It serves the page, and translates the page's HTTP requests into calls of the command line's client. So it
- * needs only the gRPC addresses, and has the client's token, certificate and failover.
+ * The listener of `baton dashboard`. It serves the page, and translates the page's HTTP requests into calls
+ * of the command line's client. So it needs only the gRPC addresses, and has the client's token, certificate
+ * and failover.
  *
  * Every user of the machine can reach the port, so each call needs the secret of the printed address.
  */

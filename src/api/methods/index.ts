@@ -1,14 +1,17 @@
 /**
- * The records of all API calls. Each resource is a module that exports one record per call, under the call's name.
+ * The records of all API calls. Each resource is a module that exports one record per call, under the call's
+ * name.
  *
- * Rights, forwarding, gRPC, the HTTP route and OpenAPI are derived from a record, whose fields call.ts documents. So is the row in the
- * audit list of a call that changes something, which `audit` refines.
+ * Rights, forwarding, gRPC, the HTTP route and OpenAPI are derived from a record, whose fields call.ts
+ * documents. So is the row in the audit list of a call that changes something, which `audit` refines.
  *
  * To add a call, here a read-only one for `baton counts`:
  *
- * 1. Add `rpc GetCounts(GetCountsRequest) returns (Counts)` and its messages to proto/baton/api/v1/api.proto, and run `npm run proto`.
- *    Comments on reply fields become their documentation. The build now fails until the call has a record.
- * 2. Export its record from the resource's module, here cluster.ts. The module of a new resource is also listed in this file.
+ * 1. Add `rpc GetCounts(GetCountsRequest) returns (Counts)` and its messages to proto/baton/api/v1/api.proto,
+ *    and run `npm run proto`. Comments on reply fields become their documentation. The build now fails until
+ *    the call has a record.
+ * 2. Export its record from the resource's module, here cluster.ts. The module of a new resource is also
+ *    listed in this file.
  *
  *      export const getCounts: Call<'getCounts'> = {
  *        role: 'operate',
@@ -21,17 +24,20 @@
  *        }),
  *      };
  *
- *    The handler runs on the leader. `backend.read()` returns the replicated state, and `backend.leading()` the leader's soft state. A
- *    call that is open to tokens with a prefix must apply it, with `reaches` or `reachedName`.
- * 3. Add the command in cli/commands. `runs` passes a context to its action, which is already typed for the call:
- *    `context.call('getCounts', {})`.
- * 4. Test it, and add its route to the OpenAPI test in test/e2e/api.test.ts, which fails for a route that it has not called. Then run
- *    `npm run docs`.
+ *    The handler runs on the leader. `backend.read()` returns the replicated state, and `backend.leading()`
+ *    the leader's soft state. A call that is open to tokens with a prefix must apply it, with `reaches` or
+ *    `reachedName`.
+ * 3. Add the command in cli/commands. `runs` passes a context to its action, which is already typed for the
+ *    call: `context.call('getCounts', {})`.
+ * 4. Test it, and add its route to the OpenAPI test in test/e2e/api.test.ts, which fails for a route that it
+ *    has not called. Then run `npm run docs`.
  *
  * Other kinds of calls differ as follows, and the compiler demands these fields:
  *
- * - A mutation, such as `revokeToken`, has a `request_id` in its request, and `mutates: true`. `client.mutate` adds the id and retries.
- * - A paged list, such as `listWorkers`, has a `page_token` in its request, and `paged: ['rows']`. `client.call` reads all pages.
+ * - A mutation, such as `revokeToken`, has a `request_id` in its request, and `mutates: true`.
+ *   `client.mutate` adds the id and retries.
+ * - A paged list, such as `listWorkers`, has a `page_token` in its request, and `paged: ['rows']`.
+ *   `client.call` reads all pages.
  * - A stream of replies, such as `followLogs`, has `stream` instead of `handle`. `client.stream` reads it.
  */
 import type { Method } from './types.ts';

@@ -66,7 +66,8 @@ export function demandApi(
 export function demandNamed(authorization: string | undefined, tokens: AccessTokens): string {
   const given = bearer(authorization);
   if (given === '') throw unauthorized();
-  // A configured token may have the form of a named one. The leader would accept it in a forwarded call, which has a replica's certificate.
+  // A configured token may have the form of a named one. The leader would accept it in a forwarded call,
+  // which has a replica's certificate.
   const isConfigured = [tokens.api ?? '', tokens.replica, tokens.worker].some((one) =>
     sameSecret(given, one),
   );

@@ -81,6 +81,9 @@ export interface HostsBackend {
   setAddress(secretHash: string, address: string, publicAddress?: string): Promise<api.HostProgress>;
   setDataPlanes(secretHash: string, count: number): Promise<api.HostProgress>;
   rotateAuthority(by: ApiToken): Promise<api.AuthorityState>;
-  /** Gives the replica hosts a new key for secrets, once per request id. Does nothing in a cluster without a table of hosts. */
+  /**
+   * Gives the replica hosts a new key for secrets, once per request id. Does nothing in a cluster without a
+   * table of hosts.
+   */
   addSecretsKey(requestId: RequestId, by: ApiToken): Promise<void>;
 }

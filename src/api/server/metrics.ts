@@ -105,7 +105,10 @@ export function backupSeries({
 }: Pick<ClusterStatus, 'backups' | 'wallMs'>): string {
   if (backups?.lastMs === undefined) return '';
   const seconds = Math.max(0, Math.round((wallMs - backups.lastMs) / 1_000));
-  /** Age of the last [backup](../operate/backup.md#scheduled-backups), scheduled or manual; absent before the first. */
+  /**
+   * Age of the last [backup](../operate/backup.md#scheduled-backups), scheduled or manual; absent before the
+   * first.
+   */
   return family('baton_backup_age_seconds', 'gauge', 'Age of the last backup, scheduled or manual', seconds);
 }
 
@@ -118,8 +121,8 @@ export function problemSeries(problems: CountedProblems): string {
   return (
     family(
       /**
-       * The [problems](../operate/monitoring.md#status) that `baton status` names, one for each process, function or other object; up to 1 s
-       * old per 1,000 workers; may be absent in a term's first 15 s.
+       * The [problems](../operate/monitoring.md#status) that `baton status` names, one for each process,
+       * function or other object; up to 1 s old per 1,000 workers; may be absent in a term's first 15 s.
        * @alert above 0
        */
       'baton_problems',

@@ -154,7 +154,10 @@ export function cipherWith(keyFile: string): KeyFileCipher {
 
 const keySource = (path: string): KeySource => ({ path, read: () => readKeyFile(path) });
 
-/** Loads the certificate library before the replica joins the cluster: later, that pause could cause an election. */
+/**
+ * Loads the certificate library before the replica joins the cluster: later, that pause could cause an
+ * election.
+ */
 async function hostCryptoOf({ hosts, secretsKeyFile }: ControlPlaneFile): Promise<HostCrypto | undefined> {
   if (hosts === undefined) return undefined;
   const { hostCrypto } = await import('../../adapters/host-crypto/host-crypto.ts');

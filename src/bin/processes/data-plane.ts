@@ -65,7 +65,8 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   const callerScheme = certificates === undefined ? 'http' : 'https';
   const isListed = withinRanges(file.trustedProxies);
   const jails = new JailAddresses();
-  // This host's functions reach the public ports directly, and a range such as 10.0.0.0/8 may include their addresses.
+  // This host's functions reach the public ports directly, and a range such as 10.0.0.0/8 may include their
+  // addresses.
   const isTrustedProxy = (address: string): boolean => isListed(address) && !jails.has(address);
   const proxyProtocolFrom = file.proxyProtocol ? isTrustedProxy : undefined;
   const forCallers = {
@@ -151,7 +152,8 @@ export async function runDataPlane(path: string, isEphemeral = false): Promise<v
   await dataPlane.start();
   shared?.announceUp();
   logger.info({ caller: dataPlane.callerPort, peer: dataPlane.peerPort }, 'data plane is up');
-  // The only data plane of a host gives a grace to its running requests, and another to those that came meanwhile.
+  // The only data plane of a host gives a grace to its running requests, and another to those that came
+  // meanwhile.
   const graceMs = file.drainGraceMs * (host === undefined ? 1 : 2);
   await untilStopped(async (extend) => {
     await dataPlane.stop((running) => extend(`waiting for running asynchronous calls: ${running}`));

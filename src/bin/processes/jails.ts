@@ -25,7 +25,10 @@ export interface Jails {
   readonly faults?: () => readonly Fault[];
 }
 
-/** @throws BatonError `unavailable` if the file demands jails and this host does not allow them, or if they lack only addresses or koffi */
+/**
+ * @throws BatonError `unavailable` if the file demands jails and this host does not allow them, or if they
+ *   lack only addresses or koffi
+ */
 export async function jailsFor(file: WorkerFile, logger: Logger): Promise<Jails> {
   const { runtime, isolation, ociRuntime, sandboxNetwork } = file;
   if (runtime !== 'process') return {};
@@ -33,7 +36,8 @@ export async function jailsFor(file: WorkerFile, logger: Logger): Promise<Jails>
   const host = { runtime: ociRuntime, sandboxNetwork };
   const report = await examineHost(host);
   if (report.isUndecided) {
-    // If they really do not work, the worker fails visibly. Functions never lose their isolation to a busy host.
+    // If they really do not work, the worker fails visibly. Functions never lose their isolation to a busy
+    // host.
     logger.warn({ cause: report.obstacle }, 'the check of this host was inconclusive, so jails are used');
     return watchedJails(host, logger);
   }

@@ -1,6 +1,7 @@
 /**
- * `/readyz?joined` of a data plane. It serves from its saved tables without a leader, also if a wrong setting keeps it from ever reaching
- * one. The file `joined` tells the cases apart: it has a digest of the version and the configuration that last reached a leader.
+ * `/readyz?joined` of a data plane. It serves from its saved tables without a leader, also if a wrong setting
+ * keeps it from ever reaching one. The file `joined` tells the cases apart: it has a digest of the version
+ * and the configuration that last reached a leader.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';

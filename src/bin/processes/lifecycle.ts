@@ -13,7 +13,10 @@ export interface Process {
   readonly logger: Logger;
   /** Ends the process with exit code 1, after one line in the log. */
   readonly onFatal: (error: Error) => void;
-  /** Waits for a signal to stop, then runs `stop`. The process exits if that takes much longer than `graceMs` after the last `extend`. */
+  /**
+   * Waits for a signal to stop, then runs `stop`. The process exits if that takes much longer than `graceMs`
+   * after the last `extend`.
+   */
   readonly untilStopped: (
     stop: (extend: (reason: string) => void) => Promise<void>,
     graceMs?: number,
@@ -27,7 +30,8 @@ export function beginProcess(
   const logger = systemLogger(level, fields);
   const onFatal = (error: Error): void => {
     logger.error({ err: error, error: explain(error) }, 'fatal error; exiting');
-    // Exit without cleaning up: everything acknowledged is already durable, and the process may be in a wrong state.
+    // Exit without cleaning up: everything acknowledged is already durable, and the process may be in a wrong
+    // state.
     setImmediate(() => process.exit(1));
   };
   // Unlike a command (bin/main.ts), a process of a cluster does not end if its output cannot be written.

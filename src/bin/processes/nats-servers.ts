@@ -1,4 +1,7 @@
-/** Follows `nats.servers` and `queue.servers` in the configuration file of a process. Most other keys need a restart. */
+/**
+ * Follows `nats.servers` and `queue.servers` in the configuration file of a process. Most other keys need a
+ * restart.
+ */
 import type { LinkOptions } from '../../adapters/nats/link.ts';
 import { explain } from '../../lib/errors.ts';
 import { PolledFiles } from '../../os/polled-files.ts';

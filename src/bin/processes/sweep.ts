@@ -1,4 +1,7 @@
-/** Removes the remains of sandboxes whose worker was killed together with its guardian, as the worker's next start would. */
+/**
+ * Removes the remains of sandboxes whose worker was killed together with its guardian, as the worker's next
+ * start would.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +15,10 @@ import { Guardian, killOne } from '../../sandbox/process/guardian.ts';
 const REMOVAL_MS = 5_000;
 const RETRY_MS = 20;
 
-/** Mounts, networks and the worker's own firewall table need no sweep: the kernel removes them with the last process. */
+/**
+ * Mounts, networks and the worker's own firewall table need no sweep: the kernel removes them with the last
+ * process.
+ */
 export async function sweep(stateDir: string, hadJails: boolean): Promise<void> {
   const guardian = new Guardian({ directory: stateDir });
   await guardian.sweepEarlierIncarnations();

@@ -1,4 +1,7 @@
-/** The keys of a worker's file that change without a restart: `publicPorts`, the port of `callerUrl`, and further exceptions in `hostPorts`. */
+/**
+ * The keys of a worker's file that change without a restart: `publicPorts`, the port of `callerUrl`, and
+ * further exceptions in `hostPorts`.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { WORKER_RELOADED, type WorkerFile } from '../../config/worker.ts';
 import { explain } from '../../lib/errors.ts';

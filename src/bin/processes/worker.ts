@@ -190,7 +190,10 @@ function cacheIn(
   return new CodeCache({ artifacts, images, space: () => diskSpace(directory), clock: systemClock, logger });
 }
 
-/** With several workers on one connection, these messages go first: a caller may be waiting for the sandbox, or the leader for an inventory. */
+/**
+ * With several workers on one connection, these messages go first: a caller may be waiting for the sandbox,
+ * or the leader for an inventory.
+ */
 function isUrgent(subject: string): boolean {
   const kind = kindOf(subject);
   return kind === 'command' || kind === 'change' || kind === 'notice';
@@ -231,8 +234,8 @@ async function aloneIn(
 }
 
 /**
- * Probes and connection checks use the last port, so no sandbox gets it. The port of a jail is translated to the jail's
- * address, where a host without a default route does not respond.
+ * Probes and connection checks use the last port, so no sandbox gets it. The port of a jail is translated to
+ * the jail's address, where a host without a default route does not respond.
  */
 async function driverWithoutTls(
   file: WorkerFile,

@@ -45,7 +45,10 @@ export function milliseconds(flag: string): (text: string) => number {
 const DATE =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)?)? ?(?:Z|UTC|GMT)?(?:([+-]\d\d)(?::?(\d\d))?)?$/i;
 
-/** An ISO 8601 date, also as baton prints it. Without a zone it is in UTC, like every time that baton prints. NaN: it is none. */
+/**
+ * An ISO 8601 date, also as baton prints it. Without a zone it is in UTC, like every time that baton prints.
+ * NaN: it is none.
+ */
 function dateMsOf(text: string): number {
   const [, day, hour = '00', rest = ':00', zoneHours = '+00', zoneMinutes = '00'] =
     DATE.exec(text.trim()) ?? [];
@@ -129,7 +132,10 @@ export function hostNetworks(
   };
 }
 
-/** Parses `NAME=URL`, one each time that the flag is given. The error omits the text, which may hold a password. */
+/**
+ * Parses `NAME=URL`, one each time that the flag is given. The error omits the text, which may hold a
+ * password.
+ */
 export function sources(flag: string): (text: string, before: Sources | undefined) => Sources {
   return (text, before) => {
     const source = parseSourceFlag(text);

@@ -14,7 +14,8 @@ export function commandOf(words: readonly string[]): readonly string[] {
 }
 
 /**
- * In `baton run shop ls -t`, the flag may be meant for either program. Commander would take it for baton's, and run the command without it.
+ * In `baton run shop ls -t`, the flag may be meant for either program. Commander would take it for baton's,
+ * and run the command without it.
  * @throws BatonError `invalid-argument`
  */
 export function refuseFlagsInCommand(program: Command, argv: readonly string[]): void {

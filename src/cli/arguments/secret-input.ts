@@ -1,4 +1,7 @@
-/** Reads the values for `baton secret set`: from a hidden prompt, standard input, a file, or a file of variables. */
+/**
+ * Reads the values for `baton secret set`: from a hidden prompt, standard input, a file, or a file of
+ * variables.
+ */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
@@ -80,7 +83,9 @@ function demandReplaceable(key: string, text: string, earlier: Secret | undefine
     );
 }
 
-/** Drops the line end that echo and editors add to a single line. A value of several lines keeps all of them. */
+/**
+ * Drops the line end that echo and editors add to a single line. A value of several lines keeps all of them.
+ */
 function variableOf(bytes: Uint8Array, source: string): Uint8Array {
   const text = decodeExactly(bytes, source, 'save it as UTF-8, or pass --as-file to store its bytes');
   return Buffer.from(text.indexOf('\n') === text.length - 1 ? text.replace(/\r?\n$/, '') : text);

@@ -60,7 +60,9 @@ export async function downloadBackup(
   return backup;
 }
 
-/** A cluster that was set up again, and got its schedule before the restore, has written the newest backup. */
+/**
+ * A cluster that was set up again, and got its schedule before the restore, has written the newest backup.
+ */
 function demandMeant(
   context: Context,
   { name, contents }: OpenBackup,

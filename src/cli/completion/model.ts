@@ -1,4 +1,7 @@
-/** The commands and options for completion, read from the command definitions. The scripts of all shells are generated from it. */
+/**
+ * The commands and options for completion, read from the command definitions. The scripts of all shells are
+ * generated from it.
+ */
 import type { Command, Option } from 'commander';
 import { EVENT_KINDS } from '../../api/client/client.ts';
 import { ISOLATIONS } from '../../config/worker.ts';

@@ -1,7 +1,12 @@
-/** A function's address by host name. Web applications need it: their links and redirects begin at the root. */
+/**
+ * A function's address by host name. Web applications need it: their links and redirects begin at the root.
+ */
 import { DEFAULT_DOMAIN } from '../../lib/host-port.ts';
 
-/** Names below `localhost` lead to this machine (RFC 6761, section 6.3), so only its own data planes can be called by them. */
+/**
+ * Names below `localhost` lead to this machine (RFC 6761, section 6.3), so only its own data planes can be
+ * called by them.
+ */
 const LOCAL = /^(https?):\/\/(?:127\.\d+\.\d+\.\d+|localhost|\[::1\])(:\d+)?\/function\/([^/]+)$/;
 
 /** @param url of a function, by path @returns undefined: no address by host name is known */

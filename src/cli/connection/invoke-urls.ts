@@ -52,8 +52,9 @@ export async function baseUrls(context: Context, { dataPlane, url }: BaseFlags):
 }
 
 /**
- * A replica that was reached at an address that the cluster does not know is probably on a private network, which this machine cannot reach.
- * The data plane of its host is then tried at that address, before all URLs that no operator has advertised.
+ * A replica that was reached at an address that the cluster does not know is probably on a private network,
+ * which this machine cannot reach. The data plane of its host is then tried at that address, before all URLs
+ * that no operator has advertised.
  */
 export function withLoginHost(urls: readonly string[], planes: readonly Listed[], host: string): Bases {
   const internal = new URL(planes[0]?.internalUrl ?? planes[0]?.url ?? '');
@@ -64,7 +65,10 @@ export function withLoginHost(urls: readonly string[], planes: readonly Listed[]
   return { urls: [...new Set([...advertised, guess, ...urls])], guessedHost: host };
 }
 
-/** Accepts a data plane of the cluster at any address, and another server by its name, unless its host is only a guess. */
+/**
+ * Accepts a data plane of the cluster at any address, and another server by its name, unless its host is only
+ * a guess.
+ */
 export function dataPlaneCheck(
   authorities: string,
   { guessedHost }: Bases,
@@ -84,7 +88,8 @@ function givenOrigin(source: string, text: string): string {
 
 /**
  * An internal URL is the last resort, for a command that runs in the cluster's network.
- * @param isInside the command runs on a host of the cluster, which behind NAT may not reach its own public address
+ * @param isInside the command runs on a host of the cluster, which behind NAT may not reach its own public
+ *   address
  */
 export function listedUrls(
   planes: readonly Listed[],
@@ -112,7 +117,10 @@ export function listedUrls(
 /** Errors before a connection was ready for the request. */
 const unsent = new WeakSet<object>();
 
-/** Notes the errors after which {@link firstAnswer} may try another URL. Docker accepts a connection for a port that is closed, and only the handshake fails. */
+/**
+ * Notes the errors after which {@link firstAnswer} may try another URL. Docker accepts a connection for a
+ * port that is closed, and only the handshake fails.
+ */
 export function notingFailures(connect: buildConnector.connector): buildConnector.connector {
   return (options, done) =>
     connect(options, (...result) => {

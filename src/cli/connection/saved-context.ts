@@ -29,7 +29,8 @@ export function updated(
   responding: string,
 ): SavedContext {
   const hasTls = (saved.authority ?? saved.certs) !== undefined;
-  // Without TLS nothing verifies a server, so the token must not leave loopback, or reach this machine's own ports instead of the cluster.
+  // Without TLS nothing verifies a server, so the token must not leave loopback, or reach this machine's own
+  // ports instead of the cluster.
   const replicas = cluster.servers.filter(
     (server) =>
       splitHostPort(server) !== undefined && (hasTls || isOnLoopback(server) === isOnLoopback(responding)),
@@ -54,7 +55,10 @@ export async function refresh(saved: SavedContext, cluster: Cluster, { address }
   }));
 }
 
-/** Replaces hints that are meant for flags and local clusters. @param override the flag or variable that replaced the context's token */
+/**
+ * Replaces hints that are meant for flags and local clusters.
+ * @param override the flag or variable that replaced the context's token
+ */
 export function withContextHint(error: unknown, saved: SavedContext, override: string | undefined): unknown {
   if (!isBatonError(error)) return error;
   const { code, message, fields, cause } = error;

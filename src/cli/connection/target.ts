@@ -1,4 +1,7 @@
-/** Selects the cluster of a command from its flags, the variables, the working directory and saved contexts (docs/operate/users.md#log-in). */
+/**
+ * Selects the cluster of a command from its flags, the variables, the working directory and saved contexts
+ * (docs/operate/users.md#log-in).
+ */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { CLUSTER_FILE, loadLocalCluster } from '../../config/cluster.ts';
@@ -43,7 +46,9 @@ export const variable = (name: string): string | undefined => process.env[name] 
 
 export const givenDirectory = (flags: TargetFlags): string | undefined => flags.dir ?? variable('BATON_DIR');
 
-/** Another user's cluster does not count: its file would decide whom this user's functions and tokens go to. */
+/**
+ * Another user's cluster does not count: its file would decide whom this user's functions and tokens go to.
+ */
 export function clusterAbove(): string | undefined {
   const found = findAbove((directory) => {
     const file = join(directory, DEFAULT_DIRECTORY, CLUSTER_FILE);
@@ -149,7 +154,10 @@ function isReadable(file: string): boolean {
   }
 }
 
-/** For servers that a flag names: the explicit context, or a default context that lists them. Only its TLS settings are used. */
+/**
+ * For servers that a flag names: the explicit context, or a default context that lists them. Only its TLS
+ * settings are used.
+ */
 export function contextForTls(flags: TargetFlags, servers: readonly string[]): SavedContext | undefined {
   const explicit = explicitContext(flags);
   if (explicit !== undefined) return explicit.saved;

@@ -1,4 +1,7 @@
-/** Characters that word processors, web pages and other systems put in the place of ordinary ones. Formats take them for text. */
+/**
+ * Characters that word processors, web pages and other systems put in the place of ordinary ones. Formats
+ * take them for text.
+ */
 
 export interface Misplaced {
   readonly character: string;

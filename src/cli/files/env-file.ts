@@ -1,6 +1,6 @@
 /**
- * Parses files of environment variables such as `.env`. Not with Node's util.parseEnv: it cuts values at `\"` and at a `#` inside of a word,
- * and skips lines that it does not understand.
+ * Parses files of environment variables such as `.env`. Not with Node's util.parseEnv: it cuts values at `\"`
+ * and at a `#` inside of a word, and skips lines that it does not understand.
  */
 import { BatonError } from '../../lib/errors.ts';
 import { misplacedIn, TYPOGRAPHIC_QUOTE } from './characters.ts';

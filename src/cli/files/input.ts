@@ -9,7 +9,10 @@ export const nameOfInput = (file: string): string => (file === '-' ? STANDARD_IN
 
 let standardInput: Promise<Uint8Array> | undefined;
 
-/** Standard input can be read more than once. @throws BatonError `invalid-argument` if the file cannot be read */
+/**
+ * Standard input can be read more than once.
+ * @throws BatonError `invalid-argument` if the file cannot be read
+ */
 export async function readInput(file: string): Promise<Uint8Array> {
   if (file !== '-') return readBytes(file);
   // Not readFileSync(0): it fails with EAGAIN if a pipe is non-blocking and its writer is late.

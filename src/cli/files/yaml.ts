@@ -1,4 +1,7 @@
-/** Reads YAML documents. Numbers and truth values stay the text that was written: `1.10` is not 1.1, and `010` not 10. */
+/**
+ * Reads YAML documents. Numbers and truth values stay the text that was written: `1.10` is not 1.1, and `010`
+ * not 10.
+ */
 import {
   isScalar,
   LineCounter,

@@ -1,4 +1,7 @@
-/** `--grep`. Workers search only for plain text, because a regular expression can take very long; the command line applies the rest. */
+/**
+ * `--grep`. Workers search only for plain text, because a regular expression can take very long; the command
+ * line applies the rest.
+ */
 import { fewTextsOf, longestOf, outlinesOf, textsOf } from './expand.ts';
 
 export interface Grep {

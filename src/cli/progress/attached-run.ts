@@ -37,7 +37,8 @@ export async function attach(
   };
   if (isTerminal) {
     stdin.setRawMode(true);
-    // Node's raw mode still turns \n into \r\n, which the command's terminal has done. Leaving the mode restores this too.
+    // Node's raw mode still turns \n into \r\n, which the command's terminal has done. Leaving the mode
+    // restores this too.
     spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
     stdout.on('resize', onResize);
   }
@@ -72,7 +73,8 @@ export async function attach(
     stdout.off('resize', onResize);
     if (isTerminal) stdin.setRawMode(false);
     stdin.unpipe(input);
-    // The stream of a file would close descriptor 0, and Node aborts when it closes the next file with that number.
+    // The stream of a file would close descriptor 0, and Node aborts when it closes the next file with that
+    // number.
     if (stdin instanceof Socket) stdin.destroy();
   }
 }

@@ -1,4 +1,6 @@
-/** The loop of the commands that print until Ctrl-C. It continues through elections and restarts of replicas. */
+/**
+ * The loop of the commands that print until Ctrl-C. It continues through elections and restarts of replicas.
+ */
 import { systemClock } from '../../os/clock.ts';
 import { isTransient } from '../../lib/errors.ts';
 import { sleep } from '../../lib/waiting.ts';

@@ -1,4 +1,7 @@
-/** A command that replaces a function's only sandbox may wait for minutes for the work in it. This prints what it waits for. */
+/**
+ * A command that replaces a function's only sandbox may wait for minutes for the work in it. This prints what
+ * it waits for.
+ */
 import type { ApiClient } from '../../api/client/client.ts';
 import { isHoldText } from '../../lib/holds.ts';
 import type { Context } from '../context.ts';

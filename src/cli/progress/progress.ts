@@ -73,7 +73,8 @@ function isMissingPart(error: unknown): boolean {
 }
 
 /**
- * Uploads the code and calls `put`, within {@link working}. A failed trial gets a hint if the code shows its cause.
+ * Uploads the code and calls `put`, within {@link working}. A failed trial gets a hint if the code shows its
+ * cause.
  */
 export async function deploying<T>(
   context: Context,

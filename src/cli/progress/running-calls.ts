@@ -1,4 +1,7 @@
-/** A worker that stops takes no new requests while it waits for its calls. So `baton stop` first waits for those that run already. */
+/**
+ * A worker that stops takes no new requests while it waits for its calls. So `baton stop` first waits for
+ * those that run already.
+ */
 import type { ApiClient } from '../../api/client/client.ts';
 import { limits } from '../../lib/limits.ts';
 import { holdsWithin } from '../../lib/waiting.ts';
@@ -8,7 +11,10 @@ const ASK_MS = 2_000;
 /** The longest `timeout` of a function. */
 const POLLING = { everyMs: 500, timeoutMs: 3_600_000 } as const;
 
-/** Waits for the attempts that run now, of functions with a sandbox on these workers. A cluster that does not respond delays no stop. */
+/**
+ * Waits for the attempts that run now, of functions with a sandbox on these workers. A cluster that does not
+ * respond delays no stop.
+ */
 export async function untilCallsEnd(
   client: Pick<ApiClient, 'call'>,
   clock: Parameters<typeof holdsWithin>[0],

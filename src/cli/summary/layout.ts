@@ -1,4 +1,7 @@
-/** The layout of summaries at a terminal. All text passes through {@link printable}, so callers need not escape it. */
+/**
+ * The layout of summaries at a terminal. All text passes through {@link printable}, so callers need not
+ * escape it.
+ */
 import { STYLES } from '../terminal/live-screen.ts';
 import { escaping, renderTable, type Column } from '../terminal/output.ts';
 import { printable, type Screen } from '../terminal/terminal.ts';

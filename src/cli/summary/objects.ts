@@ -146,7 +146,9 @@ export function eventTable(layout: Layout, { events, nowMs }: Recent): string {
   ]);
 }
 
-/** A failure quotes the function's output. That may contain the variables of any revision, so it is omitted. */
+/**
+ * A failure quotes the function's output. That may contain the variables of any revision, so it is omitted.
+ */
 function messageOf({ kind, subject, message }: Event): string {
   return FAILURE_KINDS.includes(kind)
     ? `${subject}; baton events shows the reason`

@@ -3,10 +3,16 @@ import { constants } from 'node:os';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** `timeout` and `npm run` pass on a signal that the whole process group gets too, so one interruption arrives twice. */
+/**
+ * `timeout` and `npm run` pass on a signal that the whole process group gets too, so one interruption arrives
+ * twice.
+ */
 const DUPLICATE_MS = 500;
 
-/** Calls `stop` at the first signal. A later one ends the program at once. @returns a function that removes the listeners */
+/**
+ * Calls `stop` at the first signal. A later one ends the program at once.
+ * @returns a function that removes the listeners
+ */
 export function onInterrupt(stop: (signal: NodeJS.Signals) => void): () => void {
   let firstMs: number | undefined;
   const listener = (signal: NodeJS.Signals): void => {

@@ -1,4 +1,7 @@
-/** A full-screen view on the terminal's alternate screen. The sequences are xterm's (https://invisible-island.net/xterm/ctlseqs/ctlseqs.html). */
+/**
+ * A full-screen view on the terminal's alternate screen. The sequences are xterm's
+ * (https://invisible-island.net/xterm/ctlseqs/ctlseqs.html).
+ */
 import { isatty } from 'node:tty';
 
 export const STYLES = { good: '1;32', warning: '1;33', bad: '1;31', bold: '1', dim: '2' } as const;

@@ -55,7 +55,10 @@ export function jsonText(value: unknown, indent?: number): string {
   return withoutControls(`${JSON.stringify(value, withoutUnknown, indent)}\n`);
 }
 
-/** Both formats put the controls from U+007F to U+009F in double quotes, but do not escape them. Some terminals obey them. */
+/**
+ * Both formats put the controls from U+007F to U+009F in double quotes, but do not escape them. Some
+ * terminals obey them.
+ */
 function withoutControls(text: string): string {
   return text.replaceAll(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }

@@ -72,7 +72,9 @@ function ask(question: string): Promise<string> {
   });
 }
 
-/** One line with the message and, after a dash, the hint. The log of a failed start follows if there is one. */
+/**
+ * One line with the message and, after a dash, the hint. The log of a failed start follows if there is one.
+ */
 export function renderError(error: unknown): string {
   const text = printable(explain(error).replaceAll(/\s*\n\s*/g, ' '));
   if (!isBatonError(error)) return `baton: ${text}\n`;

@@ -1,6 +1,7 @@
 /**
- * Prints a line about the current work whenever the command has been silent for a while. A thread writes it, since packaging blocks the
- * main thread and its timers for seconds. A log gets one line for each piece of work.
+ * Prints a line about the current work whenever the command has been silent for a while. A thread writes it,
+ * since packaging blocks the main thread and its timers for seconds. A log gets one line for each piece of
+ * work.
  */
 import { Worker } from 'node:worker_threads';
 

@@ -1,4 +1,7 @@
-/** Advice after a deployment. A hint may not apply, so it is printed once. A known fault is a notice, and is printed each time. */
+/**
+ * Advice after a deployment. A hint may not apply, so it is printed once. A known fault is a notice, and is
+ * printed each time.
+ */
 import { isBatonError } from '../../lib/errors.ts';
 import type { PutFunctionReply } from '../../api/client/client.ts';
 import type { Hints } from '../../packaging/kinds/hints.ts';
@@ -50,7 +53,9 @@ type Hint = readonly [topic: string, text: string];
 
 const isWarning = ([, text]: Hint): boolean => text.startsWith('warning:');
 
-/** Warnings have no limit, and displace the other hints. Those that are left out wait for the next deployment. */
+/**
+ * Warnings have no limit, and displace the other hints. Those that are left out wait for the next deployment.
+ */
 export function tellHints({ progress, warnings }: Output, functions: readonly Advised[]): void {
   const all = functions.map(pendingHints);
   let room = warnings.hasAny || all.some(({ fresh }) => fresh.some(isWarning)) ? 0 : MAX_HINTS;
@@ -77,7 +82,8 @@ function pendingHints(advised: Advised): Pending {
     (hint): hint is [string, string] => hint[1] !== undefined,
   );
   const key = urls.toSorted()[0] ?? name;
-  // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have a new warning.
+  // Without a record, as in CI, the earlier deployments are taken to have printed them. Changed code may have
+  // a new warning.
   const presumed = hints.filter((hint) => unchanged || !isWarning(hint)).map(([topic]) => topic);
   const recorded = generation === 1 && !unchanged ? [] : (shownHints(key) ?? presumed);
   // That warning returns if a volume is removed again.

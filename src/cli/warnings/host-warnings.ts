@@ -1,4 +1,7 @@
-/** Warns about an application that will not work at its first URL, and gives the value or the command that it lacks. */
+/**
+ * Warns about an application that will not work at its first URL, and gives the value or the command that it
+ * lacks.
+ */
 import type { PutFunctionReply } from '../../api/client/client.ts';
 import type { HostSettings } from '../../packaging/builds/python/django.ts';
 import type { DomainPattern } from '../../packaging/node/astro.ts';
@@ -91,7 +94,10 @@ function firstUrl({ applicationUrl, routeUrls, urls: [byPath] }: Urls): string |
   return applicationUrl ?? routeUrls[0] ?? (byPath && (hostUrl(byPath) ?? byPath));
 }
 
-/** As `django.utils.http.is_same_domain`: a pattern with a leading dot matches the domain and all names below it. */
+/**
+ * As `django.utils.http.is_same_domain`: a pattern with a leading dot matches the domain and all names below
+ * it.
+ */
 function isSameDomain(host: string, pattern: string): boolean {
   const lower = pattern.toLowerCase();
   return lower.startsWith('.') ? `.${host}`.endsWith(lower) : host === lower;

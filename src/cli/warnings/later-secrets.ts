@@ -4,7 +4,10 @@ import type { ApiClient, RouteFunctionReply } from '../../api/client/client.ts';
 /** The number of a secret that was never replaced. */
 const FIRST = 1;
 
-/** For the replaced values of the revision that now has all traffic. A cluster that does not list them gives none. */
+/**
+ * For the replaced values of the revision that now has all traffic. A cluster that does not list them gives
+ * none.
+ */
 export async function laterSecretWarnings(
   client: Pick<ApiClient, 'call'>,
   { name, traffic }: Pick<RouteFunctionReply, 'name' | 'traffic'>,

@@ -36,7 +36,10 @@ const USUAL_PORTS: readonly (readonly [RegExp, number])[] = [
   [/^(?:http|ws)$/i, 80],
 ];
 
-/** The cluster is asked only if the function has `hostPorts`, or a variable names a local port. @param document valid and complete */
+/**
+ * The cluster is asked only if the function has `hostPorts`, or a variable names a local port.
+ * @param document valid and complete
+ */
 export async function localPortWarnings(client: ApiClient, document: unknown): Promise<readonly string[]> {
   const { env, hostPorts } = parseFunctionDocument(document).spec.sandbox;
   if (hostPorts === undefined && mentionsIn(env).length === 0) return [];

@@ -1,4 +1,7 @@
-/** Notices for a deployment: those of its packaging, and warnings about settings that may not have the intended effect. */
+/**
+ * Notices for a deployment: those of its packaging, and warnings about settings that may not have the
+ * intended effect.
+ */
 import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import { isLambdaImage, LAMBDA_IMAGE_HINT } from '../../packaging/formats/start-failures.ts';
 import type { Packaged } from '../../packaging/packaged.ts';

@@ -1,7 +1,13 @@
-/** Other tools expand `${NAME}` in their files. baton does not: it refuses a project file's value that is only a placeholder, and warns of others. */
+/**
+ * Other tools expand `${NAME}` in their files. baton does not: it refuses a project file's value that is only
+ * a placeholder, and warns of others.
+ */
 import { printable } from '../terminal/terminal.ts';
 
-/** `${NAME}`, `${NAME:-default}`, `${env:NAME}` and `${{ secrets.NAME }}` anywhere; `$NAME` as the whole value. Group 1 or 2 is the name. */
+/**
+ * `${NAME}`, `${NAME:-default}`, `${env:NAME}` and `${{ secrets.NAME }}` anywhere; `$NAME` as the whole
+ * value. Group 1 or 2 is the name.
+ */
 const PLACEHOLDER = /\$\{[{ ]*([A-Za-z_][\w.]{0,63})[^}]{0,256}\}|^\$([A-Z_][A-Z0-9_]{0,63})$/;
 /** One of those forms as the whole value. A default may have placeholders of its own. */
 const WHOLE =
@@ -16,7 +22,8 @@ export function isOnlyPlaceholder(value: string): boolean {
 }
 
 /**
- * One line for each variable with a placeholder, and for the command. The rest of a value is not shown: it may be a secret.
+ * One line for each variable with a placeholder, and for the command. The rest of a value is not shown: it
+ * may be a secret.
  * @param literal the variables whose text is meant as it is
  */
 export function placeholderWarnings(

@@ -1,4 +1,7 @@
-/** A file defines all variables of its function, so deploying it drops those that a flag has set, such as passwords. */
+/**
+ * A file defines all variables of its function, so deploying it drops those that a flag has set, such as
+ * passwords.
+ */
 import type { FunctionMessage } from '../../api/client/client.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { keysText } from '../commands/functions/answers.ts';
@@ -6,7 +9,8 @@ import type { Context } from '../context.ts';
 import type { Change } from '../deploy/project/settings.ts';
 
 /**
- * Asks before variables are removed, unless flags unset them. Without an interactive terminal the deployment's answer names them.
+ * Asks before variables are removed, unless flags unset them. Without an interactive terminal the
+ * deployment's answer names them.
  * @throws BatonError `canceled`
  */
 export async function confirmRemovals(

@@ -4,7 +4,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { userContextsFile } from '../../config/contexts.ts';
 
-/** @param key identifies the function and its cluster @returns the topics; undefined: it was never deployed from here */
+/**
+ * @param key identifies the function and its cluster
+ * @returns the topics; undefined: it was never deployed from here
+ */
 export function shownHints(key: string): readonly string[] | undefined {
   try {
     return readFileSync(fileOf(key), 'utf8').split('\n').filter(Boolean);

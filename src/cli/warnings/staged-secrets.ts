@@ -1,4 +1,7 @@
-/** Every deployment makes staged secrets live, also one that only changes a key such as `max`. A rollback does not bring the old values back. */
+/**
+ * Every deployment makes staged secrets live, also one that only changes a key such as `max`. A rollback does
+ * not bring the old values back.
+ */
 import {
   changedKeys,
   documentFromWire,

@@ -38,7 +38,10 @@ function ancestorsOf(path: string): string[] {
   return parent === '.' || parent === '/' ? [] : [...ancestorsOf(parent), parent];
 }
 
-/** A directory also keeps the files that come later, and allows a rename. It must hide no code, and contain no other volume. */
+/**
+ * A directory also keeps the files that come later, and allows a rename. It must hide no code, and contain no
+ * other volume.
+ */
 function placeOfFile({ path, kind }: WrittenFile, { directory, mounts, signs }: FileFacts): Place {
   const isSqlite = kind === 'sqlite';
   const free = ancestorsOf(path).filter(
@@ -68,8 +71,8 @@ function placeOfSign(sign: SignOfState): Place[] {
 }
 
 /**
- * The signs that neither a volume nor a written file has settled. A guess ends with the function's first volume: it may be wrong about
- * the path, and written files show what is still missing.
+ * The signs that neither a volume nor a written file has settled. A guess ends with the function's first
+ * volume: it may be wrong about the path, and written files show what is still missing.
  */
 export function openSigns({ mounts, written, signs }: FileFacts, env: object): SignOfState[] {
   const all = [...signs, ...Object.values(env).map(String).flatMap(databaseInVariable)];

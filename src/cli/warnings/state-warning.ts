@@ -1,4 +1,6 @@
-/** Warns of data in files that no volume keeps, with the commands that keep it. No setting changes by itself. */
+/**
+ * Warns of data in files that no volume keeps, with the commands that keep it. No setting changes by itself.
+ */
 import { basename } from 'node:path';
 import { mountOf } from '../../config/volumes.ts';
 import { commandText } from '../../packaging/builds/step.ts';
@@ -10,7 +12,10 @@ const MAX_VOLUMES = 4;
 export interface Deployment extends Omit<FileFacts, 'mounts'> {
   readonly name: string;
   readonly document: Readonly<Record<string, unknown>>;
-  /** The same command with further flags. Undefined: a file has the keys, so a flag would last for one deployment. */
+  /**
+   * The same command with further flags. Undefined: a file has the keys, so a flag would last for one
+   * deployment.
+   */
   readonly again: ((flags: string) => string) | undefined;
   /** The function has a volume that it does not mount. A new volume would be empty. */
   readonly lacksVolume: boolean;

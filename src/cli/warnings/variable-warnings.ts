@@ -1,4 +1,7 @@
-/** Warnings about variables that conflict with the function's present state. They show no value: it may be a secret. */
+/**
+ * Warnings about variables that conflict with the function's present state. They show no value: it may be a
+ * secret.
+ */
 import type { ApiClient } from '../../api/client/client.ts';
 import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
 import type { Implied } from '../../packaging/formats/keys.ts';
@@ -25,7 +28,10 @@ export async function replacedValueWarnings(
   });
 }
 
-/** AWS gives every Lambda function a region, and a client of its SDK fails without one. @param document valid and complete */
+/**
+ * AWS gives every Lambda function a region, and a client of its SDK fails without one.
+ * @param document valid and complete
+ */
 export async function regionWarnings(
   client: ApiClient,
   document: unknown,

@@ -125,7 +125,10 @@ export class Artifacts {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** Whether the function with these artifacts must give up old revisions, because they fill this replica's disk. */
+  /**
+   * Whether the function with these artifacts must give up old revisions, because they fill this replica's
+   * disk.
+   */
   isCrowding(digests: ReadonlySet<Digest>): boolean {
     return this.#sweeper.isCrowding(digests);
   }

@@ -179,7 +179,8 @@ export class CallIndex {
   #onCall(head: CallHead): void {
     const uid = uidOfCall(head.id);
     const known = this.scheduler.head(head.id);
-    // Before the index is complete, an end without an open record is of a settled call, unless the call never had one.
+    // Before the index is complete, an end without an open record is of a settled call, unless the call never
+    // had one.
     const isNew =
       known === undefined ? this.follower.isCaughtUp || head.leftovers.length === 0 : known.seq < head.seq;
     if (!isOpen(head) && isNew) this.settlement.add(head);

@@ -161,7 +161,8 @@ export class StoreWatch {
         hint: 'raise max_file_store of the servers and max_file of the account, or remove their other streams',
       });
     if (result.kind !== 'written') return;
-    // New calls may have taken the sequence numbers past those that the index knows, so the probe's own record counts too.
+    // New calls may have taken the sequence numbers past those that the index knows, so the probe's own
+    // record counts too.
     const isProbeLost = this.#probe?.identity === identity && expectedSeq < this.#probe.seq;
     // The write proves that the stream went back (QW2), unless it is a new one. That begins at 1 too, and is
     // reported as a loss.

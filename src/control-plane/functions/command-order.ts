@@ -84,7 +84,8 @@ export class CommandOrder {
       const outcome = await this.#replica.commit(command, by);
       if (outcome.kind !== 'done') throw refusal(outcome, preview);
     } catch (error) {
-      // UPGRADE(0.11): a replica of that release cannot store it, and the preview's functions are deleted all the same.
+      // UPGRADE(0.11): a replica of that release cannot store it, and the preview's functions are deleted all
+      // the same.
       if (!isTooNew(error)) throw error;
     }
   }

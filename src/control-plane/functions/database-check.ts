@@ -3,8 +3,8 @@
  * Each of its sandboxes would acknowledge rows, and discard them when it stops. The worker decides which
  * files are certain to be such databases (sandbox/process/inspection/written-files.ts).
  *
- * With `stopFirst`, the trial stops the serving sandbox, so its refusal would come too late for that sandbox's
- * rows. There, the databases of the serving sandbox refuse the deployment before the trial.
+ * With `stopFirst`, the trial stops the serving sandbox, so its refusal would come too late for that
+ * sandbox's rows. There, the databases of the serving sandbox refuse the deployment before the trial.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';

@@ -13,7 +13,8 @@ export function withRevisionId(
   { clock, nonce }: Pick<ControlPlanePorts, 'clock' | 'nonce'>,
 ): ProposedCommand {
   if (command.kind !== 'put-function' && command.kind !== 'restore-revision') return command;
-  // Microseconds stay below 2^53 until the year 2255. The nonce separates two processes whose clocks show the same time.
+  // Microseconds stay below 2^53 until the year 2255. The nonce separates two processes whose clocks show the
+  // same time.
   const id = revisionId(Math.floor(clock.wall()) * 1_000 + (nonce % 1_000));
   return command.kind === 'put-function'
     ? { ...command, deployment: { ...command.deployment, id } }

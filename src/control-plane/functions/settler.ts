@@ -22,7 +22,9 @@ import { replacedError, roomError } from './room-error.ts';
 /** The interval of the polls for sandboxes that no live data plane waits for. */
 const POLL_MS = 100;
 const RETRY_MS = 1_000;
-/** How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it. */
+/**
+ * How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it.
+ */
 const ROOM_WAIT_MS = 10_000;
 /** How long a command waits while the last sandbox exits, or a start has only just begun. */
 const URGENT_WAIT_MS = 45_000;
@@ -46,7 +48,10 @@ type Laggards = readonly string[];
 
 export class RouteSettler implements LeaderService {
   readonly #term: Leadership;
-  /** The running attempts, by the index of their change. Each change has its own, so that later ones cannot delay it without end. */
+  /**
+   * The running attempts, by the index of their change. Each change has its own, so that later ones cannot
+   * delay it without end.
+   */
   readonly #attempts = new Map<number, Promise<Laggards>>();
   /** The indexes of the changes that get further attempts. */
   readonly #pursued = new Set<number>();
@@ -75,7 +80,8 @@ export class RouteSettler implements LeaderService {
   }
 
   /**
-   * The reply to a change waits for this. Resolves when the change is settled, has not come to serve in time, or the term is over.
+   * The reply to a change waits for this. Resolves when the change is settled, has not come to serve in time,
+   * or the term is over.
    * @returns the data planes that do not follow the change in time, or are silent
    * @throws BatonError `outcome-unknown` if the settled routes cannot be committed
    */
@@ -106,7 +112,8 @@ export class RouteSettler implements LeaderService {
       const record = raft.state.byUid(uid);
       if (this.#term.isOver || record === undefined || isSettled(record, specIndex)) return laggards;
       const isCurrent = areSameRoutes(record.routes, own.routes);
-      // Work in a stopping sandbox has its own time limit. A success now would end the fallback before any start.
+      // Work in a stopping sandbox has its own time limit. A success now would end the fallback before any
+      // start.
       if (isCurrent && leader.heldBy(record) !== undefined) sinceMs = ports.clock.now();
       const waitedMs = ports.clock.now() - sinceMs;
       if (isCurrent) {

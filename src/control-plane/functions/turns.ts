@@ -67,7 +67,8 @@ export class Turns {
   }
 
   /**
-   * Call this before a trial. One that has given way, or that would stop the function's sandboxes, waits for the later commands.
+   * Call this before a trial. One that has given way, or that would stop the function's sandboxes, waits for
+   * the later commands.
    * @returns whether it has waited until their end, so that its plan may be outdated
    */
   async awaitLater(turn: Turn, isSole: boolean): Promise<boolean> {

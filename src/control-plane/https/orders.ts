@@ -179,7 +179,8 @@ export class CertificateOrders implements LeaderService {
   #plan(): void {
     const { leader, raft, ports } = this.#term;
     const { account } = this.#table;
-    // A check needs one data plane. Waiting for all of them would delay a renewal by seconds at each failover.
+    // A check needs one data plane. Waiting for all of them would delay a renewal by seconds at each
+    // failover.
     const mayCheck = leader.isReconstructed || this.#listeners().length > 0;
     if (!raft.mayAct() || !mayCheck || account === undefined) return this.#planIn(RETRY_MS);
     if (account.isEnabled && this.#acme === undefined) return void this.#load();

@@ -126,7 +126,8 @@ export class Leadership {
   }
 
   /**
-   * Visits the rows within the loop's budget of time, over as many turns as that takes. Tables may change between two rows.
+   * Visits the rows within the loop's budget of time, over as many turns as that takes. Tables may change
+   * between two rows.
    * @param then runs after the last row. Neither function is called once the term is over
    */
   forEach<Row>(rows: Iterable<Row>, visit: (row: Row) => void, then?: () => void): void {
@@ -185,7 +186,10 @@ export class Leadership {
     this.loop.bulk(() => this.leader.endTrial(sandbox, this.ports.clock.now()));
   }
 
-  /** Resolves when every live data plane follows the function's routes, with the names of those that do not in time. */
+  /**
+   * Resolves when every live data plane follows the function's routes, with the names of those that do not in
+   * time.
+   */
   waitForRoutes(uid: FunctionUid, specIndex: number): Promise<readonly string[]> {
     // After the term there is nothing to wait for, because the next leader waits for the data planes.
     if (this.#isOver) return Promise.resolve([]);

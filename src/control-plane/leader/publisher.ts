@@ -74,7 +74,10 @@ export class Publisher implements LeaderService {
       this.#term.leader.quotaChanged(quotaChange.prefix, quotaChange.quota, this.#term.ports.clock.now());
   }
 
-  /** Sets the alarm for the next tick, and publishes the turn's results if a majority has confirmed this leader recently (LS1). */
+  /**
+   * Sets the alarm for the next tick, and publishes the turn's results if a majority has confirmed this
+   * leader recently (LS1).
+   */
   endOfTurn(): void {
     this.#alarm.set(this.#term.leader.nextTickMs(this.#tickedMs));
     if (this.#term.raft.mayAct()) this.publish({ mayDefer: true });

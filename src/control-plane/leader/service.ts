@@ -4,7 +4,10 @@
  */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 
-/** A service is created for one term and never reused. All methods run in the replica's turn, so a pass over a table uses `Leadership.forEach`. */
+/**
+ * A service is created for one term and never reused. All methods run in the replica's turn, so a pass over a
+ * table uses `Leadership.forEach`.
+ */
 export interface LeaderService {
   /** Called when the first entry of the term is applied. */
   start?(): void;

@@ -57,8 +57,8 @@ class Queue {
 }
 
 /**
- * Gives each source half of the time while both have work. Taking turns item by item would delay workers by seconds: one part of a data
- * plane's table takes as long as fifty heartbeats.
+ * Gives each source half of the time while both have work. Taking turns item by item would delay workers by
+ * seconds: one part of a data plane's table takes as long as fifty heartbeats.
  */
 class Alternating {
   readonly #queues: Readonly<Record<BulkSource, Queue>> = {

@@ -148,7 +148,8 @@ export class ReplicaChanges implements LeaderService {
       if (change.id === this.#term.config.replica) return await this.#handOver();
       this.before = this.#term.raft.members;
       const after = votersOf(withChange(this.#status().membership, change));
-      // Uploads depend on the new voters only in the second pass, so a learner that fails the first one fails no upload.
+      // Uploads depend on the new voters only in the second pass, so a learner that fails the first one fails
+      // no upload.
       for (const planned of [undefined, after]) {
         this.planned = planned;
         await this.#spread(change, after);
@@ -231,7 +232,8 @@ export class ReplicaChanges implements LeaderService {
   }
 
   /**
-   * Calls `act` in the same turn in which the core has no obstacle. Only replicas that respond after `round` count as live.
+   * Calls `act` in the same turn in which the core has no obstacle. Only replicas that respond after `round`
+   * count as live.
    * @returns false if the change is committed already
    */
   async #untilPossible(change: MembershipChange, round: number, act: () => void): Promise<boolean> {

@@ -30,7 +30,10 @@ export class EarlierEvents {
     this.#clock = clock;
   }
 
-  /** Asks each replica once in a term, and waits only for the reachable ones. One that has not responded is asked again while it is reachable. */
+  /**
+   * Asks each replica once in a term, and waits only for the reachable ones. One that has not responded is
+   * asked again while it is reachable.
+   */
   async collect(
     term: number,
     others: readonly MemberView[],

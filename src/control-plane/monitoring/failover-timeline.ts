@@ -7,7 +7,10 @@
 import type { RaftStatus } from '../../core/raft/types.ts';
 import type { Clock } from '../../ports/system.ts';
 
-/** How the replica learned that the leader is gone: NATS reported a closed connection, or a probe had no responders. */
+/**
+ * How the replica learned that the leader is gone: NATS reported a closed connection, or a probe had no
+ * responders.
+ */
 export type HintSource = 'advisory' | 'probe';
 /**
  * The cause of an election. It is `timeout` if there was no hint, and `transfer` if the leader handed

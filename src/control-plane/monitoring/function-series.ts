@@ -59,14 +59,20 @@ export async function faultSeries(clock: Clock, faults: Faults, prefix: string):
   const judged = [...new Set([...failing, ...crashes.keys()])].slice(0, limits.revisionSeries);
   return (
     family(
-      /** Sandboxes and background processes that [crashed](../operate/monitoring.md#alerts-about-functions), or were killed for memory. @alert it rises by 3 in 10 minutes */
+      /**
+       * Sandboxes and background processes that [crashed](../operate/monitoring.md#alerts-about-functions),
+       * or were killed for memory. @alert it rises by 3 in 10 minutes
+       */
       'baton_function_crashes_total',
       'counter',
       'Sandboxes and background processes that crashed, or were killed for memory',
       byLabel('function', crashes),
     ) +
     family(
-      /** 1 for a function that meets a condition of [the alert `errors`](../operate/monitoring.md#alerts-about-functions). @alert 1 for over 75 s */
+      /**
+       * 1 for a function that meets a condition of [the alert
+       * `errors`](../operate/monitoring.md#alerts-about-functions). @alert 1 for over 75 s
+       */
       'baton_function_failing',
       'gauge',
       '1 for a function whose requests fail in a row, or mostly',

@@ -57,7 +57,8 @@ export class Compaction {
    */
   consider(state: MetadataState, term: number): void {
     const index = state.appliedIndex;
-    // The larger the state, the more commands there are between two snapshots, so that the cost per command stays the same.
+    // The larger the state, the more commands there are between two snapshots, so that the cost per command
+    // stays the same.
     const every = Math.max(this.#config.snapshotEvery, state.entries);
     if (this.#running || index - this.#index < every) return;
     this.#running = true;

@@ -362,7 +362,8 @@ export class RaftDriver {
 
   /**
    * Resolves with the outcome once the command is committed and applied here.
-   * @throws BatonError `not-leader`, `unavailable`, `unsupported`, or `outcome-unknown` when leadership changed meanwhile
+   * @throws BatonError `not-leader`, `unavailable`, `unsupported`, or `outcome-unknown` when leadership
+   *   changed meanwhile
    */
   propose(command: ProposedCommand & Audited & Ordered, token: string): Promise<MetadataOutcome> {
     return new Promise((resolve, reject) => {

@@ -86,7 +86,8 @@ export class SecretDelivery implements LeaderService {
     const { sandbox, name, spec } = create;
     const table = this.#term.raft.state.tables.secrets;
     const { live, staged = live } = table.of(name);
-    // A command that is sent again after a change gets the present values. Its stamp is outdated, so the sandbox is replaced all the same.
+    // A command that is sent again after a change gets the present values. Its stamp is outdated, so the
+    // sandbox is replaced all the same.
     const secrets =
       [live, staged, ...this.#tried].find((list) => stampOf(list) === spec.secretsStamp) ?? live;
     try {

@@ -51,7 +51,9 @@ export class TriggerHost {
     return quotas?.find((one) => exceedsQuota(one, bytes) && !exceedsQuota(one, bytes - call.body.length));
   }
 
-  /** Stores a dead letter without a request, for a message that is too large. The same key gives the same one. */
+  /**
+   * Stores a dead letter without a request, for a message that is too large. The same key gives the same one.
+   */
   async refuse(
     uid: FunctionUid,
     key: readonly string[],

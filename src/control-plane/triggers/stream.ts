@@ -305,7 +305,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     }
   }
 
-  /** Submits the call for a message. Its id derives from the message, so a second delivery adds nothing (SRC2). */
+  /**
+   * Submits the call for a message. Its id derives from the message, so a second delivery adds nothing
+   * (SRC2).
+   */
   async #submit(message: SourceMessage): Promise<'ack' | 'leave'> {
     const { uid, key: trigger } = this.owner;
     const key = ['message', trigger, `${message.seq}`, message.timestamp];

@@ -59,7 +59,10 @@ export class Channel {
     this.tracker = new AlertTracker(receiver, ledger, this.#nowMs());
   }
 
-  /** Takes the latest observation, and sends a message if one is due. The next step repeats one that was interrupted. */
+  /**
+   * Takes the latest observation, and sends a message if one is due. The next step repeats one that was
+   * interrupted.
+   */
   async step(observation: Observation | undefined): Promise<void> {
     if (this.#isBusy) return;
     const { tracker, receiver } = this;

@@ -36,8 +36,9 @@ const SHARED: readonly SharedIssuer[] = [
     name: /^https:\/\/token\.actions\.githubusercontent\.com$/,
     users: 'every repository on GitHub',
     ownerClaim: /^(?:(?:repository|repository_owner|enterprise)(?:_id)?|(?:job_)?workflow_ref)$/,
-    // A subject begins with repo:OWNER/REPO, or with repo:OWNER@ID/REPO@ID for a repository that was created or
-    // renamed since July 2026. The claim `repository` has one form (https://docs.github.com/actions/reference/security/oidc).
+    // A subject begins with repo:OWNER/REPO, or with repo:OWNER@ID/REPO@ID for a repository that was created
+    // or renamed since July 2026. The claim `repository` has one form
+    // (https://docs.github.com/actions/reference/security/oidc).
     ownerEnd: /[/@]/,
     example: 'jwt.claims.repository to OWNER/REPO',
   },

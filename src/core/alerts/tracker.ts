@@ -21,12 +21,18 @@ import { admit, keyOf } from './admission.ts';
 export const STEP_MS = 500;
 const HOUR_MS = 3_600_000;
 const REMINDER_MS = 24 * HOUR_MS;
-/** A problem is stored after this long, and a new leader watches a stored one for as long before it trusts its age. */
+/**
+ * A problem is stored after this long, and a new leader watches a stored one for as long before it trusts its
+ * age.
+ */
 const CONFIRM_MS = 5_000;
 /** The longest wait for further changes, which often have the same cause. */
 const GATHER_MS = 10_000;
 const QUIET_MS = { first: limits.alertQuietMs, most: HOUR_MS } as const;
-/** A problem that returns within this time is flapping. It also bounds the wait of one that keeps getting worse. */
+/**
+ * A problem that returns within this time is flapping. It also bounds the wait of one that keeps getting
+ * worse.
+ */
 const MEMORY_MS = 6 * HOUR_MS;
 const RETRY_MS = { first: 1_000, most: limits.alertRetryMs } as const;
 const MAX_REPEATS = 16;
@@ -142,7 +148,10 @@ export class AlertTracker {
     track.alert = { ...updated(alert, finding), phase: 'due', repeats };
   }
 
-  /** Handles an observation that lacks the problem. The alert ends only after the problem has been absent for a while (AL2). */
+  /**
+   * Handles an observation that lacks the problem. The alert ends only after the problem has been absent for
+   * a while (AL2).
+   */
   #onAbsent(track: Track, mayBeMissed: boolean): void {
     track.finding = undefined;
     track.worseMs = undefined;
@@ -212,7 +221,9 @@ export class AlertTracker {
     return nowMs < untilMs && [...this.#tracks.values()].some(isNear);
   }
 
-  /** Builds a message from the present state of the alerts, so that failed deliveries build no backlog (AL3). */
+  /**
+   * Builds a message from the present state of the alerts, so that failed deliveries build no backlog (AL3).
+   */
   #messageOf(tracks: readonly Track[]): Message {
     for (const track of tracks)
       if (track.alert.phase === 'due' && track.finding !== undefined)

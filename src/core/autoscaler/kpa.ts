@@ -148,7 +148,10 @@ export class Kpa {
     return wanted > 0 ? scaling.activation : 0;
   }
 
-  /** Begins or extends panic when the load reaches the threshold, and ends it a whole stable window after that (KP1). */
+  /**
+   * Begins or extends panic when the load reaches the threshold, and ends it a whole stable window after that
+   * (KP1).
+   */
   #panic(nowMs: number, factor: number, { panicThresholdPct, stableWindowMs }: ScalingSpec): void {
     if (factor >= panicThresholdPct / 100) {
       this.#panicFromMs = nowMs;
@@ -170,7 +173,9 @@ export function capacityOf({ scaling, routing: { concurrency: limit } }: ScaledS
   return { target: Math.max(share, least), total };
 }
 
-/** Whether requests wait that no sandbox may take, ready or starting. The first sandbox starts without panic. */
+/**
+ * Whether requests wait that no sandbox may take, ready or starting. The first sandbox starts without panic.
+ */
 function exceedsLimit(limit: number, present: number, { ready, starting }: CurrentScale): boolean {
   return limit > 0 && present > limit * Math.max(1, ready + starting);
 }

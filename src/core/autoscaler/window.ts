@@ -17,7 +17,9 @@ export interface WindowSpans {
   readonly panicMs: number;
 }
 
-/** Knative truncates averages to six digits, so that rounding never lifts a sum of fractions above the whole. */
+/**
+ * Knative truncates averages to six digits, so that rounding never lifts a sum of fractions above the whole.
+ */
 const DIGITS = 1e6;
 
 const FINEST_BUCKET_MS = 100;

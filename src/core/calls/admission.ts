@@ -12,8 +12,9 @@ import { NO_USE, openLimit, plus, refusalOf, type Use } from './shares.ts';
 import { Uncounted, type Admitted } from './uncounted.ts';
 
 /**
- * Without a leader no counts arrive, and each data plane would fill a whole share. So up to this many others are taken to accept as much
- * as this one. A higher number would refuse a burst at one data plane of a large cluster.
+ * Without a leader no counts arrive, and each data plane would fill a whole share. So up to this many others
+ * are taken to accept as much as this one. A higher number would refuse a burst at one data plane of a large
+ * cluster.
  */
 const OTHERS_ASSUMED = 3;
 

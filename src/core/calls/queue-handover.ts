@@ -44,7 +44,10 @@ export interface QueueHandover {
   readonly cause: string;
 }
 
-/** Whether a server responded much later than the fastest one of the same round. A pause of the observer delays all alike (QH1). */
+/**
+ * Whether a server responded much later than the fastest one of the same round. A pause of the observer
+ * delays all alike (QH1).
+ */
 function isLate(server: string, { responseMs }: HealthRound, lateMs: number): boolean {
   const ms = responseMs.get(server);
   return ms === undefined || ms >= Math.min(...responseMs.values()) + lateMs;

@@ -131,7 +131,8 @@ function removal(
     const isLost = stream.holders.includes(server) && hasLostUnwantedHalf(stream.holders, up, wanted);
     return isLost ? { kind: 'remove', server } : wait("the queue's stream has no leader");
   }
-  // A dead server is removed at once if another one leads the stream. The stream must first leave a live one (QM1).
+  // A dead server is removed at once if another one leads the stream. The stream must first leave a live one
+  // (QM1).
   if (!up.includes(server) && stream?.leader !== server) return { kind: 'remove', server };
   if (stream?.move?.to.includes(server)) return { kind: 'evacuate', server };
   if (stream?.move !== undefined && (stream.move.to.length === 0 || stream.holders.includes(server)))
@@ -140,7 +141,10 @@ function removal(
   return server === leader ? { kind: 'hand-over', to: successor } : { kind: 'remove', server };
 }
 
-/** Whether exactly half of the group is down, and all of that half is unwanted. The other half then has every acknowledged write (QM4). */
+/**
+ * Whether exactly half of the group is down, and all of that half is unwanted. The other half then has every
+ * acknowledged write (QM4).
+ */
 function hasLostUnwantedHalf(
   group: readonly string[],
   up: readonly string[],

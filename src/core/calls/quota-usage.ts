@@ -17,7 +17,10 @@ export class QuotaUsage {
   readonly #nameOf: (uid: FunctionUid) => string | undefined;
   #rows: readonly Row[] = [];
   #limited: readonly Row[] = [];
-  /** The functions with open calls, as counted. They keep their rows after a deletion, until their calls are canceled. */
+  /**
+   * The functions with open calls, as counted. They keep their rows after a deletion, until their calls are
+   * canceled.
+   */
   readonly #accounts = new Map<FunctionUid, { readonly rows: readonly Row[]; bytes: number }>();
 
   constructor(usage: QueueUsage, nameOf: (uid: FunctionUid) => string | undefined) {

@@ -9,7 +9,9 @@ import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
 import type { AsyncPolicy, CallHead, CallId, CallState } from '../model/call.ts';
 
-/** A back-off is lengthened by up to this share, so that calls that failed together do not return together. */
+/**
+ * A back-off is lengthened by up to this share, so that calls that failed together do not return together.
+ */
 const JITTER = 0.25;
 /** The pause for a call that a data plane has begun, and that found no capacity. */
 const CAPACITY_PAUSE_MS = 1_000;
@@ -217,6 +219,9 @@ export const storedForMs = ({ keptUntilMs, endedMs }: CallHead): number =>
 export const isExpired = ({ keptUntilMs }: CallHead, nowMs: number): boolean =>
   keptUntilMs > 0 && keptUntilMs <= nowMs;
 
-/** Whether a submit with this call's idempotency key makes a new call. The submit that made it may still be repeating its write. */
+/**
+ * Whether a submit with this call's idempotency key makes a new call. The submit that made it may still be
+ * repeating its write.
+ */
 export const hasFreedKey = (head: CallHead, submitMs: number): boolean =>
   (head.state === 'cancelled' && head.createdMs !== submitMs) || isExpired(head, submitMs);

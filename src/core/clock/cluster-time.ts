@@ -143,7 +143,10 @@ export class ClusterTime {
     this.#votes.set(voter, { offsetMs: wallMs - nowMs, untilMs: nowMs + forMs });
   }
 
-  /** Takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before (CT2). */
+  /**
+   * Takes the median. Of two in the middle that differ, it takes the one nearer to the time agreed before
+   * (CT2).
+   */
   #agree(agreedMs: number | undefined, clocks: number): void {
     const nowMs = this.#own.now();
     const ownMs = this.#own.wall();
@@ -174,7 +177,8 @@ export class ClusterTime {
       if (nowMs - this.#earlierSinceMs < CONFIRM_MS) return;
     }
     this.#earlierSinceMs = undefined;
-    // The end of a suspension looks like a step of the own clock. So a clock that was right counts again, unless a message soon contradicts it.
+    // The end of a suspension looks like a step of the own clock. So a clock that was right counts again,
+    // unless a message soon contradicts it.
     this.#agreed = { offsetMs: wallMs - nowMs, untilMs: nowMs + (isOwnWrong ? HOLD_MS : SILENCE_MS) };
   }
 }

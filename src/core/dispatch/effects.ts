@@ -23,11 +23,16 @@ export type DispatchEffect<T> =
   /** Forward the request to the data plane that owns the revision. Call `done` or `requeue` afterwards. */
   | { readonly kind: 'forward'; readonly ticket: Ticket<T>; readonly owner: RevisionOwner }
   | { readonly kind: 'reject'; readonly ticket: Ticket<T>; readonly reason: RejectReason }
-  /** Close this subscription after this time: its client's other requests go to another sandbox (streams.ts). */
+  /**
+   * Close this subscription after this time: its client's other requests go to another sandbox (streams.ts).
+   */
   | { readonly kind: 'close'; readonly ticket: Ticket<T>; readonly afterMs: number }
   /** End this response with an error, because its sandbox is about to stop. It may be repeated. */
   | { readonly kind: 'cut'; readonly ticket: Ticket<T> }
-  /** End this exchange at once with an error, whatever its response, because callers wait for its sandbox's room. It may be repeated. */
+  /**
+   * End this exchange at once with an error, whatever its response, because callers wait for its sandbox's
+   * room. It may be repeated.
+   */
   | { readonly kind: 'break-off'; readonly ticket: Ticket<T> }
   /** The queue has begun or grown: send a demand message to the leader. */
   | { readonly kind: 'demand'; readonly revision: RevisionId }

@@ -62,7 +62,9 @@ export class EndpointState {
   ending: Ending | undefined = undefined;
   /** A counter that grows with each response, and with each counted timeout. */
   answers = 0;
-  /** When it last sent a response or a piece of its body, or reacted to a check or to an abandoned request. */
+  /**
+   * When it last sent a response or a piece of its body, or reacted to a check or to an abandoned request.
+   */
   activeMs: number = Number.NEGATIVE_INFINITY;
   /**
    * When the latest request or check was sent that it has responded to. Earlier requests do not block the

@@ -4,16 +4,19 @@
  * other sandboxes of the same revision. sandbox-check.ts in the data plane sends the checks, and the leader
  * replaces the sandboxes that are reported.
  *
- * A sandbox that leaves a request without a response for `timeoutMs`, and has responded to no other since, is checked, and gets no requests
- * meanwhile. It is replaced in two cases:
+ * A sandbox that leaves a request without a response for `timeoutMs`, and has responded to no other since, is
+ * checked, and gets no requests meanwhile. It is replaced in two cases:
  *
- * - It does not react to the check in time, and makes no progress with other requests either. A data plane sees only its own requests.
- * - Three requests in a row time out, with no response in between, unless its siblings time out too. Concurrent requests count once.
+ * - It does not react to the check in time, and makes no progress with other requests either. A data plane
+ *   sees only its own requests.
+ * - Three requests in a row time out, with no response in between, unless its siblings time out too.
+ *   Concurrent requests count once.
  *
- * So long polls, streams, uploads and one long request at a single-threaded server are not hangs. Under a concurrency limit, a request that
- * times out or is abandoned keeps its slot instead. The sandbox is then replaced if the request has not ended after a second `timeoutMs`,
- * or five seconds if that is longer. A stream whose caller has left has ended once the server closes its side. gunicorn never does, so its
- * slot is free once it responds to the check.
+ * So long polls, streams, uploads and one long request at a single-threaded server are not hangs. Under a
+ * concurrency limit, a request that times out or is abandoned keeps its slot instead. The sandbox is then
+ * replaced if the request has not ended after a second `timeoutMs`, or five seconds if that is longer. A
+ * stream whose caller has left has ended once the server closes its side. gunicorn never does, so its slot is
+ * free once it responds to the check.
  */
 import type { SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

@@ -19,7 +19,10 @@ const FAR = 2;
  * revision.
  */
 const MAX_COMPARED = 4;
-/** An endpoint that joins this much later than the near one keeps its share until it has worked: the leader may be trying its host (NX2). */
+/**
+ * An endpoint that joins this much later than the near one keeps its share until it has worked: the leader
+ * may be trying its host (NX2).
+ */
 const LATE_MS = 30_000;
 /** The leader's attempt at a host is over after this time (NX2). */
 const NEW_MS = 120_000;
@@ -29,7 +32,10 @@ const NEW_MS = 120_000;
  */
 const MAX_WORKERS = 16_384;
 
-/** The distances of workers, from the leader's connection checks. A data plane is in the zone of the workers on its host. */
+/**
+ * The distances of workers, from the leader's connection checks. A data plane is in the zone of the workers
+ * on its host.
+ */
 export class Distances {
   /** A counter that grows with each change. */
   version = 0;

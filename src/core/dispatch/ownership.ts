@@ -36,7 +36,8 @@ export function isSelf({ dataPlane, incarnation }: Self, owner: SandboxOwner | u
  */
 export function ownershipUnder(self: Self, owner: RevisionOwner | undefined): Ownership {
   if (isSelf(self, owner)) return LOCAL;
-  // An earlier incarnation of this data plane may have left requests in flight, so nothing is dispatched until the leader names a new owner.
+  // An earlier incarnation of this data plane may have left requests in flight, so nothing is dispatched
+  // until the leader names a new owner.
   if (owner === undefined || owner.dataPlane === self.dataPlane) return UNOWNED;
   return { kind: 'remote', owner };
 }

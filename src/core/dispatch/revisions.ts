@@ -133,7 +133,10 @@ export class Revisions<T> {
       .map(({ endpoint }) => endpoint.sandbox);
   }
 
-  /** See {@link Dispatcher.busy}. A revision with one endpoint is left out, because the leader has no choice there. */
+  /**
+   * See {@link Dispatcher.busy}. A revision with one endpoint is left out, because the leader has no choice
+   * there.
+   */
   busy(sentMs: number): SandboxUse[] {
     return [...this.#active]
       .filter(({ endpoints }) => endpoints.size > 1)

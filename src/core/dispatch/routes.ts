@@ -83,7 +83,10 @@ export class Routes {
   readonly #short = new Map<Rollout, number>();
   /** Until this time, after an outage, one endpoint is enough (RT4). */
   #catchUpUntilMs = Number.NEGATIVE_INFINITY;
-  /** Functions may arrive long before their endpoints. While this is false, a missing endpoint proves nothing (RT7). */
+  /**
+   * Functions may arrive long before their endpoints. While this is false, a missing endpoint proves nothing
+   * (RT7).
+   */
   #areEndpointsCurrent = false;
 
   constructor(options: RoutesOptions) {
@@ -140,7 +143,10 @@ export class Routes {
     return followed ?? fn;
   }
 
-  /** Call this for the leader's first message after a start from the table file or a silence of a whole lease, and for a late snapshot (RT4). */
+  /**
+   * Call this for the leader's first message after a start from the table file or a silence of a whole lease,
+   * and for a late snapshot (RT4).
+   */
   onReconnect(nowMs: number): void {
     this.#catchUpUntilMs = nowMs + SHORT_MS;
   }
@@ -276,7 +282,9 @@ export class Routes {
     this.#watch({ followed: newest, newest, served: 0, shortSinceMs: undefined });
   }
 
-  /** Switches to the settled routes if those in use are older, or are newer and lack endpoints (RT6 to RT8). */
+  /**
+   * Switches to the settled routes if those in use are older, or are newer and lack endpoints (RT6 to RT8).
+   */
   #adoptSettled(rollout: Rollout): void {
     const { followed, newest } = rollout;
     const settled = asSettled(newest);
@@ -293,7 +301,10 @@ export class Routes {
     this.#watch(rollout);
   }
 
-  /** Whether the settled routes have an endpoint, while a revision that gains traffic in the newer ones has none (RT8). */
+  /**
+   * Whether the settled routes have an endpoint, while a revision that gains traffic in the newer ones has
+   * none (RT8).
+   */
   #mustGoBack(followed: RoutedFunction, settled: RoutedFunction): boolean {
     if (!this.#areEndpointsCurrent || this.#endpointsOf(settled) === 0) return false;
     return gainingRoutes(settled, followed).some(({ revision }) => this.#options.endpointsOf(revision) === 0);
@@ -303,7 +314,10 @@ export class Routes {
     return routes.reduce((sum, { revision }) => sum + this.#options.endpointsOf(revision), 0);
   }
 
-  /** Whether the newest routes may replace those in use. Usually each revision that gains traffic needs enough endpoints first (RT2, RT4, RT7). */
+  /**
+   * Whether the newest routes may replace those in use. Usually each revision that gains traffic needs enough
+   * endpoints first (RT2, RT4, RT7).
+   */
   #mayFollow(rollout: Rollout, nowMs: number): boolean {
     const { followed, newest, served } = rollout;
     const { endpointsOf } = this.#options;

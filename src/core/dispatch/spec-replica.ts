@@ -92,7 +92,9 @@ export class SpecReplica {
   #contradictions = 0;
   #lastRevision = 0;
 
-  /** The highest revision id in a batch or snapshot. Ids rise, so a missing revision up to here was deleted. */
+  /**
+   * The highest revision id in a batch or snapshot. Ids rise, so a missing revision up to here was deleted.
+   */
   get lastRevision(): number {
     return this.#lastRevision;
   }

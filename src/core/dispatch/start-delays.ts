@@ -17,7 +17,10 @@ const AGAIN_MS = 100;
 const SHORTLY_MS = 5_000;
 /** After this long without a start there is no evidence of an overload, until the next start. */
 const STALE_MS = 1_000;
-/** Fewer starts than this within {@link STALE_MS} are no overload, however late: a slow link or a lost worker delays them. */
+/**
+ * Fewer starts than this within {@link STALE_MS} are no overload, however late: a slow link or a lost worker
+ * delays them.
+ */
 const MIN_STARTS = 10;
 /**
  * With fewer new cold requests within {@link STALE_MS}, the late starts belong to a burst that is over.

@@ -19,7 +19,9 @@ export function nextThrottle(endpoint: EndpointState, isBehind: boolean): number
   return next < limits.requestsPerSandbox ? next : undefined;
 }
 
-/** A new sandbox begins with the throttle of the oldest one. Otherwise it would get the whole queue at once. */
+/**
+ * A new sandbox begins with the throttle of the oldest one. Otherwise it would get the whole queue at once.
+ */
 export function firstThrottle([oldest]: Iterable<EndpointState>): number | undefined {
   return oldest?.throttle;
 }

@@ -39,7 +39,10 @@ export class Visitors {
   readonly #random: Prng;
   /** The time of the first page load under each list of routes. Each step of a canary has a new list. */
   readonly #sinceMs = new WeakMap<readonly Route[], number>();
-  /** The functions that have served a page here, each with the number of the revision that served the last one outside a split. */
+  /**
+   * The functions that have served a page here, each with the number of the revision that served the last one
+   * outside a split.
+   */
   readonly #pages = new Map<FunctionUid, number | undefined>();
 
   constructor(random: Prng) {

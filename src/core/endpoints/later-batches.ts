@@ -48,7 +48,10 @@ export class LaterBatches {
     return false;
   }
 
-  /** Brings the snapshot up to the last batch that follows it without a gap, so that it puts nothing that was withdrawn since. */
+  /**
+   * Brings the snapshot up to the last batch that follows it without a gap, so that it puts nothing that was
+   * withdrawn since.
+   */
   appliedTo(snapshot: EndpointSnapshot): SnapshotSince {
     if (!this.#batches.has(snapshot.seq)) return snapshot;
     const endpoints = new Map(snapshot.endpoints.map((endpoint) => [endpoint.sandbox, endpoint]));

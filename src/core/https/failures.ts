@@ -2,7 +2,8 @@
  * Decides the waits after a failed request to the certificate authority (ACME). A backoff delays the order of
  * one host, and a pause delays all requests. Both are replicated, so they outlast failovers and restarts.
  *
- * A `Retry-After` with 429 or 503 holds for all hosts, unless the authority's message names the host or its domain.
+ * A `Retry-After` with 429 or 503 holds for all hosts, unless the authority's message names the host or its
+ * domain.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
@@ -36,7 +37,10 @@ const FIRST_RATE_LIMIT_MS = MINUTE_MS;
 const LAST_RATE_LIMIT_MS = 60 * MINUTE_MS;
 /** The longest `Retry-After` that is obeyed, which is above the longest period of a rate limit. */
 const MAX_RETRY_AFTER_MS = 8 * 1_440 * MINUTE_MS;
-/** The longest `Retry-After` that counts as the interval between two polls, and the interval that replaces a longer one. */
+/**
+ * The longest `Retry-After` that counts as the interval between two polls, and the interval that replaces a
+ * longer one.
+ */
 const MAX_POLL_MS = MINUTE_MS;
 const USUAL_POLL_MS = 10_000;
 
@@ -110,7 +114,8 @@ export function afterFailure(failed: Failed, failure: AcmeFailure, wallMs: numbe
       };
     }
     case 'rate-limit':
-      // The protocol has no field for the scope of a limit. Let's Encrypt quotes the host or the domain in its text.
+      // The protocol has no field for the scope of a limit. Let's Encrypt quotes the host or the domain in
+      // its text.
       if (failure.reason.includes(`issued for "${domain}"`))
         return {
           orders: [{ ...order, backoff }],

@@ -29,7 +29,8 @@ export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wa
     stored.storedMs > wallMs + HOUR_MS ? { ...stored, storedMs: stored.notBeforeMs } : stored;
   const { fingerprint, notAfterMs, storedMs } = certificate;
   const lifetimeMs = lifetimeOf(certificate);
-  // An authority that always advises an immediate renewal, or issues expired certificates, must not cause a loop.
+  // An authority that always advises an immediate renewal, or issues expired certificates, must not cause a
+  // loop.
   const earliestMs = storedMs + Math.min(HOUR_MS, lifetimeMs / 3 || HOUR_MS);
   if (advice?.window === undefined) return Math.ceil(Math.max(earliestMs, notAfterMs - lifetimeMs / 3));
   const { startMs, endMs } = advice.window;

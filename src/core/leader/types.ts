@@ -288,7 +288,10 @@ export interface UnspreadRow {
 }
 
 export interface MemoryView {
-  /** The functions that lack their first sandbox, or their minimum. `sizeMiB` undefined: it has not been measured. */
+  /**
+   * The functions that lack their first sandbox, or their minimum. `sizeMiB` undefined: it has not been
+   * measured.
+   */
   readonly waiting: readonly {
     readonly function: FunctionName;
     readonly sizeMiB: number | undefined;

@@ -29,7 +29,10 @@ export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: numbe
   return lacksBytes(space) && namedBytes > space.totalBytes / 3 && ownBytes > space.totalBytes / 100;
 }
 
-/** The parts of deployments in progress, which must not be removed. A reservation ends when revisions name all its parts, or when its time is up. */
+/**
+ * The parts of deployments in progress, which must not be removed. A reservation ends when revisions name all
+ * its parts, or when its time is up.
+ */
 export class PartReservations {
   /** The reserved lists of parts, by their joined digests, oldest first. */
   readonly #lists = new Map<string, { readonly parts: readonly Digest[]; readonly untilMs: number }>();

@@ -38,7 +38,9 @@ export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
     return { outcome: { kind: 'done' } };
   }
 
-  /** Adds the record that came with a command of another table, unless that was refused or changed nothing. */
+  /**
+   * Adds the record that came with a command of another table, unless that was refused or changed nothing.
+   */
   onExecuted(record: AuditRecord, command: Mutation, { outcome, change, secretsChange }: Executed): void {
     const isDone = outcome.kind === 'done' || outcome.kind === 'claimed';
     if (!isDone && change === undefined && secretsChange === undefined) return;

@@ -224,7 +224,10 @@ function patternsOf(name: FunctionName, preview: string): string[] {
     .map((prefix) => patternOf(prefix, preview));
 }
 
-/** Whether the function's choice of traffic may still fail. No entry records the start of its first routes, or of a revision without a web process. */
+/**
+ * Whether the function's choice of traffic may still fail. No entry records the start of its first routes, or
+ * of a revision without a web process.
+ */
 function isOpen(record: FunctionRecord | undefined): boolean {
   if (record === undefined) return false;
   return (

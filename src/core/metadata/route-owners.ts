@@ -78,7 +78,10 @@ export class RouteOwners {
       : undefined;
   }
 
-  /** Whether a function outside the prefix has a route on this host. A token with the prefix may then add none (RC2). */
+  /**
+   * Whether a function outside the prefix has a route on this host. A token with the prefix may then add none
+   * (RC2).
+   */
   isClosed(host: string, prefix: string): boolean {
     const wildcard = wildcardOf(host) ?? host;
     const isInside = (name: FunctionName): boolean => this.prefixRule({ prefix }, name);

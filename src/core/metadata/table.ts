@@ -15,9 +15,9 @@ import type { ApiToken } from '../model/cluster/token.ts';
 export type Mutation = Exclude<MetadataCommand, { kind: 'no-op' }>;
 
 /**
- * One part of the replicated state. It is deterministic, and its rows are immutable: later commands affect no snapshot and no backup.
- * @typeParam Command the commands that change it
- * @typeParam Snapshot its fields in the snapshot of the whole state; no other table uses their names
+ * One part of the replicated state. It is deterministic, and its rows are immutable: later commands affect no
+ * snapshot and no backup. @typeParam Command the commands that change it @typeParam Snapshot its fields in
+ * the snapshot of the whole state; no other table uses their names
  */
 export interface ReplicatedTable<Command extends Mutation, Snapshot extends object> {
   /** The kinds of `Command`. */

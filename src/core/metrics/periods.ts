@@ -12,7 +12,10 @@ import { RESOLUTIONS, type HistorySlot, type Resolution } from './function-histo
 const MIN_KNOWN_MS = 1_000;
 /** The current slot is left out while it is younger than this. */
 const MIN_CURRENT_MS = 5_000;
-/** Data planes that know this share of a slot less than others still count as complete, as after starting one by one. */
+/**
+ * Data planes that know this share of a slot less than others still count as complete, as after starting one
+ * by one.
+ */
 const TOLERANCE = 0.1;
 
 export interface Period {

@@ -18,7 +18,10 @@ const EXPIRE_EVERY_MS = 10_000;
  * next one's rates.
  */
 const STALE_MS = 30_000;
-/** A visitor's row, the sum of all, or the counts of refusals take at most the room of this many buckets in a report. */
+/**
+ * A visitor's row, the sum of all, or the counts of refusals take at most the room of this many buckets in a
+ * report.
+ */
 const ROW_BUCKETS = 5;
 
 type Histogram = Map<number, number>;

@@ -150,7 +150,10 @@ export interface CallResponse {
   readonly body: Uint8Array;
 }
 
-/** An open call has the request, a succeeded one the response, a dead letter both, and a cancelled call neither. */
+/**
+ * An open call has the request, a succeeded one the response, a dead letter both, and a cancelled call
+ * neither.
+ */
 export interface CallContent {
   readonly request?: CallRequest | undefined;
   readonly response?: CallResponse | undefined;
@@ -245,6 +248,9 @@ export interface CallsReport {
   readonly wantedOutput?: OutputRequest | undefined;
 }
 
-/** The reason why no reader gets the body of a call with `isTruncated`. Records of earlier releases still hold its beginning. */
+/**
+ * The reason why no reader gets the body of a call with `isTruncated`. Records of earlier releases still hold
+ * its beginning.
+ */
 export const RESULT_NOT_KEPT: string =
   'the result was too large to keep: the queue stores up to 1 MiB, and no body while it is 90 % full; let the function store it elsewhere, and return its address';

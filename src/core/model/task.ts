@@ -25,7 +25,10 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
-/** The leader describes a task in its create command, and the worker repeats that in its reports. A new leader needs nothing else. */
+/**
+ * The leader describes a task in its create command, and the worker repeats that in its reports. A new leader
+ * needs nothing else.
+ */
 export interface Task {
   readonly kind: TaskKind;
   /** The name of the background process, or else the task's kind. */

@@ -40,7 +40,10 @@ export function admit(s: RaftState, message: RaftMessage, hasOtherHistory: boole
   return true;
 }
 
-/** Whether the sender's cluster was founded with the same replicas. The majorities of another list are not ours (AD1). */
+/**
+ * Whether the sender's cluster was founded with the same replicas. The majorities of another list are not
+ * ours (AD1).
+ */
 export function hasSameFounders({ membership, voter }: RaftState, message: RaftMessage): boolean {
   if (message.memberHash === membership.foundersHash) return true;
   if (message.hasMembership === true) return membership.index === 0 && !voter;

@@ -2,8 +2,8 @@
  * The election of a leader among the replicas. raft.ts calls these functions on ticks, for vote messages and
  * for hints. They change the replica's role, and queue the messages to send.
  *
- * A follower campaigns when it has no message from a leader for an election timeout. It first asks whether the
- * others would vote for it (PreVote), so that a replica which was only cut off raises no term. With a
+ * A follower campaigns when it has no message from a leader for an election timeout. It first asks whether
+ * the others would vote for it (PreVote), so that a replica which was only cut off raises no term. With a
  * majority, it begins the next term and asks for real votes. With a majority of those, it leads.
  *
  * A hint is the finding that nobody subscribes to the leader's NATS subject. After one, the follower that the

@@ -34,7 +34,8 @@ export function flushLeader(s: RaftState): void {
 function heartbeat(s: RaftState, peer: Peer): void {
   if (peer.feeding.mode === 'snapshot') {
     sendChunk(s, peer, 0);
-    // An empty append at the beginning of the log always matches. It carries the round and resets the follower's election timer.
+    // An empty append at the beginning of the log always matches. It carries the round and resets the
+    // follower's election timer.
     return sendAppend(s, peer, 0, 0, false);
   }
   const prevIndex = peer.next - 1;

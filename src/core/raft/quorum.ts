@@ -97,6 +97,7 @@ export function maybeCommit(s: RaftState): void {
   s.log.commitTo(candidate);
   announceRemoval(s, previousCommit);
   serveConfirmedReads(s);
-  // Followers should learn the commit index without waiting for the next heartbeat. A peer that is still owed an append gets it with that.
+  // Followers should learn the commit index without waiting for the next heartbeat. A peer that is still owed
+  // an append gets it with that.
   for (const peer of s.peers.values()) if (peer.hasBeenSentAll(s.log.lastIndex)) s.wantHeartbeat = true;
 }

@@ -122,7 +122,10 @@ export function awaitedBy({ rejoin, isElectable, otherVoters }: RaftState): Repl
   return otherVoters.map(({ id }) => id).filter((id) => !rejoin.answered.has(id));
 }
 
-/** Whether this replica may start a new cluster: all other founders have replied in term 0, so it cannot have forgotten a vote (RJ6). */
+/**
+ * Whether this replica may start a new cluster: all other founders have replied in term 0, so it cannot have
+ * forgotten a vote (RJ6).
+ */
 export function mayFound(s: RaftState): boolean {
   const isUnused = s.term === 0 && s.epoch === 1 && s.log.lastIndex === 0;
   return isUnused && s.rejoin?.hasHeardOfTerm === false && s.isElectable && awaitedBy(s).length === 0;

@@ -4,8 +4,10 @@
  * (the disk or a peer) may count as prompt or as late. handover.ts drives it, and compares the leader's
  * results with a follower's.
  *
- *   SV1  Waits are counted in samples, and sockets are read before each one. So the replica's own pause is no wait.
- *   SV2  Time without a punctual sample is neither late nor prompt. A replica that is short of CPU appears neither sick nor sound.
+ *   SV1  Waits are counted in samples, and sockets are read before each one. So the replica's own pause is no
+ *        wait.
+ *   SV2  Time without a punctual sample is neither late nor prompt. A replica that is short of CPU appears
+ *        neither sick nor sound.
  */
 import type { ReplicaId } from '../../lib/ids.ts';
 

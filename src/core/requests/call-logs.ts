@@ -29,7 +29,9 @@ const MIN_QUOTED_CHARS = 8;
 // oxlint-disable-next-line no-control-regex
 const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
 
-/** Returns the text in lower case. Sigma has another form at the end of a word, where a search may end too. */
+/**
+ * Returns the text in lower case. Sigma has another form at the end of a word, where a search may end too.
+ */
 export const folded = (text: string): string => text.toLowerCase().replaceAll('ς', 'σ');
 
 /**

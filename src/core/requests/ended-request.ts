@@ -114,7 +114,10 @@ export interface EndedRequest {
   readonly endMs: number;
 }
 
-/** The gRPC statuses that OpenTelemetry's conventions count as errors of a server: UNKNOWN, DEADLINE_EXCEEDED, and UNIMPLEMENTED to DATA_LOSS. */
+/**
+ * The gRPC statuses that OpenTelemetry's conventions count as errors of a server: UNKNOWN, DEADLINE_EXCEEDED,
+ * and UNIMPLEMENTED to DATA_LOSS.
+ */
 const GRPC_FAULTS: ReadonlySet<number> = new Set([2, 4, 12, 13, 14, 15]);
 
 export const isGrpcFault = (status: number): boolean => GRPC_FAULTS.has(status);

@@ -17,7 +17,10 @@ export interface Share {
 
 export class RecordShares {
   readonly #byFunction = new Map<string, Share>();
-  /** The shares by their number of records, each in the order in which they reached it. So an eviction needs no search. */
+  /**
+   * The shares by their number of records, each in the order in which they reached it. So an eviction needs
+   * no search.
+   */
   readonly #byLength = new Map<number, Set<Share>>();
   #longest = 0;
   #size = 0;

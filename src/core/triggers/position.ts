@@ -5,13 +5,15 @@
  * the decision. A trigger never guesses: without a position that fits the stream, it waits for its owner's
  * choice.
  *
- * - The stream is the same: the trigger continues after its position, or with the first message that is left. The event names dropped ones.
+ * - The stream is the same: the trigger continues after its position, or with the first message that is left.
+ *   The event names dropped ones.
  * - The stream was created again, or is a work queue: it continues with the first message.
- * - The stream ends before the position, or was replaced by one with older messages, as a new mirror is: it waits.
+ * - The stream ends before the position, or was replaced by one with older messages, as a new mirror is: it
+ *   waits.
  * - There is no cursor, as after a restore, or the source's user may not read the stream's state: it waits.
  *
- * After a power failure, an older NATS server may keep a consumer that is ahead of its stream. If new messages have not yet closed that gap
- * when baton reconnects, `baton status` and an event name it.
+ * After a power failure, an older NATS server may keep a consumer that is ahead of its stream. If new
+ * messages have not yet closed that gap when baton reconnects, `baton status` and an event name it.
  */
 
 /** The place at which a trigger starts. A number is the sequence number of the first message. */
@@ -20,7 +22,10 @@ export type StreamStart = 'first' | 'new' | number;
 export interface StreamPosition {
   /** All messages up to this one are calls, or were not meant for the trigger. */
   readonly seq: number;
-  /** When the consumer was created, on the source's clock. A younger stream is another one under the same name. */
+  /**
+   * When the consumer was created, on the source's clock. A younger stream is another one under the same
+   * name.
+   */
   readonly consumerMs: number;
 }
 

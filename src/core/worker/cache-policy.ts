@@ -2,9 +2,10 @@
  * Decides which artifact or image a worker removes from its disk. The caches in src/sandbox call it. Code
  * that a sandbox uses is never removed.
  *
- * The least recently used code goes first: while unused code takes more than its share of the disk, except the code that was used last, and
- * while the disk is short of space or inodes. So code goes before logs or the queue run short. The leader also removes code that no
- * revision uses, and that of a replaced revision whose successor has at least half of its parts.
+ * The least recently used code goes first: while unused code takes more than its share of the disk, except
+ * the code that was used last, and while the disk is short of space or inodes. So code goes before logs or
+ * the queue run short. The leader also removes code that no revision uses, and that of a replaced revision
+ * whose successor has at least half of its parts.
  */
 import type { Digest } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -27,7 +28,10 @@ export interface SharedFiles {
   readonly bytes: number;
 }
 
-/** Adds shared files to the size of their user that is evicted last. So they count once, and an eviction frees the stated bytes. */
+/**
+ * Adds shared files to the size of their user that is evicted last. So they count once, and an eviction frees
+ * the stated bytes.
+ */
 export function chargeShared(
   cached: readonly (CachedCode & { readonly shared: readonly SharedFiles[] })[],
 ): readonly CachedCode[] {

@@ -3,8 +3,9 @@
  * function that sets no `cpu` are siblings. They share one weight, so that the function takes no CPU from its
  * neighbours by scaling. Only its busy jails count, because idle ones must not cost it its share.
  *
- * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails that wait
- * the same time per unit of weight. So a jail counts as busy in proportion to the one that got the most.
+ * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails
+ * that wait the same time per unit of weight. So a jail counts as busy in proportion to the one that got the
+ * most.
  */
 import { DEFAULT_CPU_MILLIS } from '../model/functions/resources.ts';
 

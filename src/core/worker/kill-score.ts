@@ -41,7 +41,10 @@ export function killScoreOf({ isFurther, isOptional, ageMs }: Standing): number 
   return ageMs < NEWCOMER_MS ? NEWCOMER : KILLED_LAST;
 }
 
-/** The sum of score and share stays this far below that of a start, because sandboxes grow between two measurements. */
+/**
+ * The sum of score and share stays this far below that of a start, because sandboxes grow between two
+ * measurements.
+ */
 const MARGIN = 100;
 /** Scores change in these steps, because each change writes a file for each process. */
 const STEP = 25;

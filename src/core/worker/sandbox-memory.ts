@@ -90,7 +90,8 @@ export class SandboxMemory {
       sizes.sumMiB += usedMiB;
       sizes.largestMiB = Math.max(sizes.largestMiB, usedMiB);
       if (status.state === 'starting' || status.resumes !== undefined) continue;
-      // The kernel charges the pages that clones share to their template, which a first clone has to load too.
+      // The kernel charges the pages that clones share to their template, which a first clone has to load
+      // too.
       const templateMiB = (status.clonedFrom && this.#measured.get(status.clonedFrom)?.usedMiB) || 0;
       sizes.leastMiB = Math.min(sizes.leastMiB, leastMiB + templateMiB);
     }

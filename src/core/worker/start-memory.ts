@@ -13,7 +13,10 @@ import type { SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox } from '../model/messages/command.ts';
 import { unmeasuredMiB, type MemoryKeys } from '../model/functions/memory.ts';
 
-/** How long a start still counts with its expected size after it is ready, because a function grows with its first requests (SM2). */
+/**
+ * How long a start still counts with its expected size after it is ready, because a function grows with its
+ * first requests (SM2).
+ */
 const GROWTH_MS = 1_500;
 /**
  * A required start waits only for starts that are younger than this, so that one which hangs does not block
@@ -52,7 +55,9 @@ interface Recent {
 
 export class StartMemory {
   readonly #probe: MemoryProbe;
-  /** The sandboxes that are starting or have just become ready, and so count with their expected size (SM2). */
+  /**
+   * The sandboxes that are starting or have just become ready, and so count with their expected size (SM2).
+   */
   readonly #recent = new Map<SandboxId, Recent>();
   /** The serving sandboxes of each revision, the oldest first. */
   readonly #serving = new Map<string, Set<SandboxId>>();

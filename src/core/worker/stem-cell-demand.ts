@@ -6,7 +6,10 @@
 
 const SECOND_MS = 1_000;
 const WINDOW_MS = 60_000;
-/** A cell takes memory that no function has reserved, so there are at most this many times the configured number. */
+/**
+ * A cell takes memory that no function has reserved, so there are at most this many times the configured
+ * number.
+ */
 const GROWTH = 8;
 
 export class StemCellDemand {

@@ -30,7 +30,9 @@ export class Waits {
     this.#askForNotice = askForNotice;
   }
 
-  /** Makes the call's waiters read it again, for example because this data plane has written a record of it. */
+  /**
+   * Makes the call's waiters read it again, for example because this data plane has written a record of it.
+   */
   wake(id: CallId): void {
     for (const waiter of this.#waiters.get(id) ?? []) {
       waiter.isWoken = true;

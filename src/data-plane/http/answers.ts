@@ -6,13 +6,14 @@
 import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts';
 
 /**
- * The codes that callers of functions get. `npm run docs` generates docs/reference/errors.md from their comments, which are Markdown, and a
- * test fails for a code without its meaning, `@retry` and `@remedy`. Begin `@retry` with "Safe" only if the request cannot have run: the
- * chaos runs check that.
+ * The codes that callers of functions get. `npm run docs` generates docs/reference/errors.md from their
+ * comments, which are Markdown, and a test fails for a code without its meaning, `@retry` and `@remedy`.
+ * Begin `@retry` with "Safe" only if the request cannot have run: the chaos runs check that.
  */
 export type ErrorReason =
   /**
-   * No function, revision or tag has this name, or the function is [internal](../functions/access.md#calls-between-functions).
+   * No function, revision or tag has this name, or the function is
+   * [internal](../functions/access.md#calls-between-functions).
    * @retry No.
    * @remedy Check the name with `baton get functions` or `baton revisions NAME`.
    */
@@ -20,16 +21,18 @@ export type ErrorReason =
   /**
    * No route matches, and neither the path nor the `Host` header names a function.
    * @retry No.
-   * @remedy Check `baton get routes`, call `/function/NAME`, or send `Host: NAME.DOMAIN` with the data plane's `domain`. If a link
-   * or a redirect led here, the application's links start at `/`, so call it by its host name.
+   * @remedy Check `baton get routes`, call `/function/NAME`, or send `Host: NAME.DOMAIN` with the data
+   * plane's `domain`. If a link or a redirect led here, the application's links start at `/`, so call it by
+   * its host name.
    */
   | 'no-route'
   /**
-   * The request needs an unsupported feature: an asynchronous call in a cluster without a queue, `CONNECT` or an unknown method, gRPC to a
-   * function without HTTP/2, an `Expect` other than `100-continue` (417), or an HTTP/2 request line (505).
+   * The request needs an unsupported feature: an asynchronous call in a cluster without a queue, `CONNECT` or
+   * an unknown method, gRPC to a function without HTTP/2, an `Expect` other than `100-continue` (417), or an
+   * HTTP/2 request line (505).
    * @retry No.
-   * @remedy Follow the advice in the message, or remove the feature from the request. For gRPC, deploy a program that is a gRPC server
-   * without TLS.
+   * @remedy Follow the advice in the message, or remove the feature from the request. For gRPC, deploy a
+   * program that is a gRPC server without TLS.
    */
   | 'unsupported'
   /**
@@ -41,27 +44,30 @@ export type ErrorReason =
   /**
    * The function has `access: key` or `access: jwt`, and the request has no credential.
    * @retry No.
-   * @remedy Send `Authorization: Bearer …`, or a key in `X-Api-Key`. A deployment that omits `access` keeps it; to open the function,
-   * deploy with `--access public`.
+   * @remedy Send `Authorization: Bearer …`, or a key in `X-Api-Key`. A deployment that omits `access` keeps
+   * it; to open the function, deploy with `--access public`.
    */
   | 'missing-credential'
   /**
-   * The key is wrong, revoked or for another function, or the JWT is not accepted. The message names the cause.
+   * The key is wrong, revoked or for another function, or the JWT is not accepted. The message names the
+   * cause.
    * @retry No.
-   * @remedy Check `baton key list NAME`, or get a new token for the issuer and audience in the function’s `jwt`. An API token opens
-   * no function. If a new JWT counts as expired, correct the replicas' clocks.
+   * @remedy Check `baton key list NAME`, or get a new token for the issuer and audience in the function’s
+   * `jwt`. An API token opens no function. If a new JWT counts as expired, correct the replicas' clocks.
    */
   | 'invalid-credential'
   /**
    * The JWT is valid, but lacks the scope that the function’s `jwt.claims` demands.
    * @retry No.
-   * @remedy Ask the issuer for a token with a scope that `WWW-Authenticate` names. A refreshed token keeps its old scopes.
+   * @remedy Ask the issuer for a token with a scope that `WWW-Authenticate` names. A refreshed token keeps
+   *   its old scopes.
    */
   | 'insufficient-scope'
   /**
    * The data plane has never been able to fetch the key set of the function’s JWT issuer.
    * @retry Safe.
-   * @remedy The message has the cause. Check `jwt.issuer` and `jwt.jwksUrl`, and that data planes can reach them.
+   * @remedy The message has the cause. Check `jwt.issuer` and `jwt.jwksUrl`, and that data planes can reach
+   *   them.
    */
   | 'issuer-unavailable'
   /**
@@ -73,19 +79,20 @@ export type ErrorReason =
   /**
    * The function’s `rateLimit` is exceeded.
    * @retry Safe.
-   * @remedy Wait for the seconds in `Retry-After`, or raise `rateLimit`. If a limit `per client` hits all clients together, add their
-   * load balancer to `trustedProxies`.
+   * @remedy Wait for the seconds in `Retry-After`, or raise `rateLimit`. If a limit `per client` hits all
+   * clients together, add their load balancer to `trustedProxies`.
    */
   | 'rate-limited'
   /**
-   * The request body exceeds the function’s `maxBody`, that of an asynchronous call exceeds 1 MiB, or a chunk size line with its extensions
-   * exceeds its [limit](limits.md#requests).
+   * The request body exceeds the function’s `maxBody`, that of an asynchronous call exceeds 1 MiB, or a chunk
+   * size line with its extensions exceeds its [limit](limits.md#requests).
    * @retry No.
    * @remedy Send less, raise `maxBody`, or remove the chunk extensions.
    */
   | 'too-large'
   /**
-   * The request is not valid HTTP, or its framing or its path on a routed host is ambiguous. The message names the problem.
+   * The request is not valid HTTP, or its framing or its path on a routed host is ambiguous. The message
+   * names the problem.
    * @retry No.
    * @remedy Fix the client, or the proxy in front of the data plane.
    */
@@ -105,16 +112,17 @@ export type ErrorReason =
   /**
    * No sandbox became available within the function's `queueTimeoutMs`.
    * @retry Safe.
-   * @remedy Run `baton describe function NAME` for the reason: failing starts, the `max` setting, a [quota](../operate/users.md#quotas), full
-   * workers, or no leader.
+   * @remedy Run `baton describe function NAME` for the reason: failing starts, the `max` setting, a
+   * [quota](../operate/users.md#quotas), full workers, or no leader.
    */
   | 'no-capacity'
   /**
-   * The function has no sandbox, and cold starts across the cluster are backed up. Or the data plane has no memory left to buffer a request
-   * body. Or an asynchronous call has waited for 40 s behind other large calls, and was not stored.
+   * The function has no sandbox, and cold starts across the cluster are backed up. Or the data plane has no
+   * memory left to buffer a request body. Or an asynchronous call has waited for 40 s behind other large
+   * calls, and was not stored.
    * @retry Safe.
-   * @remedy Retry with backoff. Add workers, or set `min: 1` on functions that must not wait for a cold start. Send uploads with a
-   * `Content-Length`, so that they need no buffer.
+   * @remedy Retry with backoff. Add workers, or set `min: 1` on functions that must not wait for a cold
+   * start. Send uploads with a `Content-Length`, so that they need no buffer.
    */
   | 'overloaded'
   /**
@@ -136,8 +144,8 @@ export type ErrorReason =
    */
   | 'not-owner'
   /**
-   * The function did not send its response headers within its `timeoutMs`, not counting the wait for the request body. For gRPC, the
-   * deadline of the call applies instead.
+   * The function did not send its response headers within its `timeoutMs`, not counting the wait for the
+   * request body. For gRPC, the deadline of the call applies instead.
    * @retry Only if the request is idempotent.
    * @remedy Check `baton logs NAME`. Raise `timeoutMs`, or send the headers early and stream the body.
    */
@@ -149,15 +157,17 @@ export type ErrorReason =
    */
   | 'deadline-exceeded'
   /**
-   * The sandbox exited or closed the connection before it responded. The message includes the reason if it is known.
+   * The sandbox exited or closed the connection before it responded. The message includes the reason if it is
+   * known.
    * @retry Only if the request is idempotent.
    * @remedy Check `baton logs NAME` and `baton events --function NAME`. If it ran out of
    * [memory](../functions/scaling.md#memory), the reason names its own limit or its host.
    */
   | 'sandbox-crashed'
   /**
-   * The host of the sandbox, or of the data plane that the request was forwarded to, stopped responding or restarted. If it was only paused
-   * or cut off, the request may still take effect later. The message names the worker or data plane.
+   * The host of the sandbox, or of the data plane that the request was forwarded to, stopped responding or
+   * restarted. If it was only paused or cut off, the request may still take effect later. The message names
+   * the worker or data plane.
    * @retry Only if the request is idempotent.
    * @remedy Run `baton status`, and check that host and its network. New requests go to other hosts.
    */
@@ -165,8 +175,8 @@ export type ErrorReason =
   /**
    * The function's response is not valid HTTP, or its headers exceed the [limit](limits.md#requests).
    * @retry Only if the request is idempotent.
-   * @remedy Fix the problem that the message names. A program must serve HTTP without TLS on `$PORT`. Call a gRPC server with a gRPC
-   * client.
+   * @remedy Fix the problem that the message names. A program must serve HTTP without TLS on `$PORT`. Call a
+   * gRPC server with a gRPC client.
    */
   | 'bad-response'
   /**
@@ -176,15 +186,17 @@ export type ErrorReason =
    */
   | 'async-disabled'
   /**
-   * The open asynchronous calls of the function are at their limit or share of the queue, or the queue has no space. The call was not
-   * stored.
+   * The open asynchronous calls of the function are at their limit or share of the queue, or the queue has no
+   * space. The call was not stored.
    * @retry Yes, after `Retry-After`.
-   * @remedy The message names the limit. `baton calls NAME` shows why the backlog does not drain, and `baton calls cancel --all NAME`
-   * empties it. Raise `async.concurrency` and `max`, or `async.maxBacklog`. For a paused function, run `baton calls resume NAME`.
+   * @remedy The message names the limit. `baton calls NAME` shows why the backlog does not drain, and `baton
+   * calls cancel --all NAME` empties it. Raise `async.concurrency` and `max`, or `async.maxBacklog`. For a
+   * paused function, run `baton calls resume NAME`.
    */
   | 'backlog-full'
   /**
-   * The queue did not respond for 12 s. A submitted call may have been stored, unless the message says that it was not.
+   * The queue did not respond for 12 s. A submitted call may have been stored, unless the message says that
+   * it was not.
    * @retry Yes. Send an `Idempotency-Key` to avoid a second call.
    * @remedy Start a majority of the queue's NATS servers.
    */
@@ -208,9 +220,11 @@ export type ErrorReason =
    */
   | 'no-result'
   /**
-   * The asynchronous call has ended, but the body of its response exceeded 1 MiB, or the queue was 90 % full. The call keeps its state.
+   * The asynchronous call has ended, but the body of its response exceeded 1 MiB, or the queue was 90 % full.
+   * The call keeps its state.
    * @retry No. A new call would run the function again.
-   * @remedy Let the function store a large result elsewhere, and return its address. For a full queue, run `baton calls usage`.
+   * @remedy Let the function store a large result elsewhere, and return its address. For a full queue, run
+   *   `baton calls usage`.
    */
   | 'result-not-kept'
   /**

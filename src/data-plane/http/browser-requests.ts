@@ -62,8 +62,9 @@ export function referringPageOf(headers: HeaderList): string | undefined {
 }
 
 /**
- * Whether the connection is the browser's own, so that no shared cache is on the way. CDNs and most proxies add a header. nginx adds none
- * by default, but sends neither HTTP/2 nor the `Connection: keep-alive` of browsers.
+ * Whether the connection is the browser's own, so that no shared cache is on the way. CDNs and most proxies
+ * add a header. nginx adds none by default, but sends neither HTTP/2 nor the `Connection: keep-alive` of
+ * browsers.
  */
 export function isUnproxied({ headers, protocol }: Pick<InboundRequest, 'headers' | 'protocol'>): boolean {
   const isLikeBrowser = protocol === 'HTTP/2' || headerOf(headers, 'connection') === 'keep-alive';

@@ -11,7 +11,9 @@ export interface Mount {
   readonly prefix: string;
   /** The path and query that the function received. */
   readonly target: string;
-  /** Whether this path of a response is one of the function's own, and not that of a neighbour on the host. */
+  /**
+   * Whether this path of a response is one of the function's own, and not that of a neighbour on the host.
+   */
   readonly isOwn: (path: string) => boolean;
 }
 

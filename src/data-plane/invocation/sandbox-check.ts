@@ -40,7 +40,10 @@ const CHECK = {
  * should see its replacement within the default `queueTimeoutMs`.
  */
 const MAX_CHECK_MS = 20_000;
-/** A sandbox that needs longer for a check may be overloaded (throttles.ts). One that only keeps long polls open responds at once. */
+/**
+ * A sandbox that needs longer for a check may be overloaded (throttles.ts). One that only keeps long polls
+ * open responds at once.
+ */
 const LATE_MS = 1_000;
 const STOP_POLL_MS = 500;
 /** The time that the leader may need to withdraw a sandbox, possibly after a failover. */

@@ -66,7 +66,10 @@ export class DemandSender {
     for (const revision of [...this.#sent.keys(), ...waiting]) this.add(revision);
   }
 
-  /** Sends a demand without loads. Its acknowledgement proves that the leader knows this data plane, which may then take TCP addresses from batches. */
+  /**
+   * Sends a demand without loads. Its acknowledgement proves that the leader knows this data plane, which may
+   * then take TCP addresses from batches.
+   */
   introduce(onAcknowledged: (fence: Fence) => void): void {
     this.#options.link.ask('demand', this.#encode([]), decodeDemandAck).then(
       ({ fence }) => onAcknowledged(fence),

@@ -17,7 +17,10 @@ import { splitSync, type SyncPart } from '../../wire/data-plane-codec.ts';
 const AGAIN_MS = 1_000;
 const REST_MS = 250;
 const LARGE_REST_MS = 2_000;
-/** The rest is postponed while more than this share of it, or this many endpoints, are confirmed between two checks. */
+/**
+ * The rest is postponed while more than this share of it, or this many endpoints, are confirmed between two
+ * checks.
+ */
 const CONFIRMED_SHARE = 1 / 4;
 const CONFIRMED_COUNT = 1_024;
 const LOOK_MS = 500;

@@ -16,7 +16,10 @@ import type { LeadKind, Subjects } from '../../wire/subjects.ts';
 
 /** A leader counts as silent after this time, which is five beacon intervals. */
 const SILENCE_MS = 1_000;
-/** How long a pull waits for an overdue reply. With the usual timeout alone, none would finish on a slow machine. */
+/**
+ * How long a pull waits for an overdue reply. With the usual timeout alone, none would finish on a slow
+ * machine.
+ */
 export const LATE_REPLY_MS = 10_000;
 
 export class LeaderLink {

@@ -95,7 +95,10 @@ function render(rows: readonly Row[], ofOthers: readonly Sample[]): string {
       return given === undefined ? [] : [[row.labels, given]];
     });
   return [
-    /** Requests by status class, from `1xx` (upgrades) to `5xx`. Those that baton refuses before it chooses a revision count for the oldest one with traffic. */
+    /**
+     * Requests by status class, from `1xx` (upgrades) to `5xx`. Those that baton refuses before it chooses a
+     * revision count for the oldest one with traffic.
+     */
     family('baton_function_requests_total', 'counter', 'Requests, by status class', [
       ...rows.flatMap(classesOf),
       ...ofOthers,
@@ -108,7 +111,10 @@ function render(rows: readonly Row[], ofOthers: readonly Sample[]): string {
       rows.flatMap(histogramOf),
     ),
     family(
-      /** Requests whose callers [left before the response](../functions/debugging.md#sandboxes-that-hang-or-fail). */
+      /**
+       * Requests whose callers [left before the
+       * response](../functions/debugging.md#sandboxes-that-hang-or-fail).
+       */
       'baton_function_abandoned_total',
       'counter',
       'Requests whose callers left before the response',
@@ -122,7 +128,9 @@ function render(rows: readonly Row[], ofOthers: readonly Sample[]): string {
       each(({ totals }) => totals.coldStarts),
     ),
     family(
-      /** Requests that a function's `rateLimit` refused; absent without one. They are also among the `4xx`. */
+      /**
+       * Requests that a function's `rateLimit` refused; absent without one. They are also among the `4xx`.
+       */
       'baton_function_rate_limited_total',
       'counter',
       'Requests that a rate limit refused',

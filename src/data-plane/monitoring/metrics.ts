@@ -21,10 +21,10 @@ type Instrument = Exclude<keyof DataPlaneMetrics, 'coldStart' | 'render'>;
 
 const INSTRUMENTS: Readonly<Record<Instrument, Row>> = {
   /**
-   * Completed invocations: `ok` for any response of a function, `accepted` and `call-status` for asynchronous calls, `client-left`,
-   * `preflight`, `resource-metadata`, or the platform's error (`X-Baton-Error`).
-   * @alert `no-capacity`, `queue-full`, `overloaded`, `sandbox-crashed`, `bad-response`, `function-timeout`, `no-leader` or `not-synced`
-   * rise
+   * Completed invocations: `ok` for any response of a function, `accepted` and `call-status` for asynchronous
+   * calls, `client-left`, `preflight`, `resource-metadata`, or the platform's error (`X-Baton-Error`).
+   * @alert `no-capacity`, `queue-full`, `overloaded`, `sandbox-crashed`, `bad-response`, `function-timeout`,
+   * `no-leader` or `not-synced` rise
    */
   requests: ['requests_total', 'Completed invocations, by outcome', 'outcome'],
   /**
@@ -35,7 +35,10 @@ const INSTRUMENTS: Readonly<Record<Instrument, Row>> = {
   /** From the dispatch to the response headers: the function's own time. */
   headSeconds: ['head_seconds', 'Time from dispatch to the response headers'],
   coldStartSeconds: [
-    /** Duration of each [stage of a cold start](../functions/debugging.md#a-request-is-slow) that a request waited for. */
+    /**
+     * Duration of each [stage of a cold start](../functions/debugging.md#a-request-is-slow) that a request
+     * waited for.
+     */
     'cold_start_seconds',
     'Duration of the cold starts that requests waited for, by stage',
     'stage',
@@ -49,7 +52,8 @@ const INSTRUMENTS: Readonly<Record<Instrument, Row>> = {
   /** Responses that were `compressed`, or left plain when `busy`. */
   compressions: ['compressions_total', 'Responses that qualified for compression, by result', 'result'],
   /**
-   * Sandboxes that [hang or fail](../functions/debugging.md#sandboxes-that-hang-or-fail) and were ejected: `outlier` for a while, `failing` and `silent` for replacement.
+   * Sandboxes that [hang or fail](../functions/debugging.md#sandboxes-that-hang-or-fail) and were ejected:
+   * `outlier` for a while, `failing` and `silent` for replacement.
    * @alert it rises
    */
   ejections: ['ejections_total', 'Sandboxes ejected because they hang or fail, by reason', 'reason'],
@@ -60,18 +64,27 @@ const INSTRUMENTS: Readonly<Record<Instrument, Row>> = {
    * @alert `failed` rises: there is no leader, or it is out of reach; `unknown` rises: a caller tries names
    */
   lookups: ['lookups_total', 'Lookups of functions and revisions at the leader, by result', 'answer'],
-  /** Snapshots of `endpoints` or `specs` that were pulled after a missed batch. @alert it rises steadily: the bus loses messages */
+  /**
+   * Snapshots of `endpoints` or `specs` that were pulled after a missed batch. @alert it rises steadily: the
+   * bus loses messages
+   */
   pulls: ['pulls_total', 'Snapshots pulled from the leader, by stream', 'stream'],
   /** @alert it rises */
   malformed: ['malformed_messages_total', 'Malformed bus messages dropped, by kind', 'kind'],
   /** @alert it rises for longer than a failover takes */
   fenced: ['fenced_messages_total', 'Bus messages rejected because they came from a former leader'],
   withdrawals: ['withdrawals_total', 'Endpoints withdrawn by a leader'],
-  /** Attempts of asynchronous calls: `succeeded`, `retried`, or `failed` for a dead letter. @alert `failed` rises */
+  /**
+   * Attempts of asynchronous calls: `succeeded`, `retried`, or `failed` for a dead letter. @alert `failed`
+   * rises
+   */
   callAttempts: ['call_attempts_total', 'Attempts of asynchronous calls, by result', 'result'],
   /** @alert it rises as fast as the requests: callers do not reuse their tokens, or send invalid ones */
   jwtVerifications: ['jwt_verifications_total', 'JWTs that were checked without a cached verdict'],
-  /** Fetches of the key sets of JWT issuers: `ok`, `failed`. @alert `failed` rises: rotated keys are not picked up */
+  /**
+   * Fetches of the key sets of JWT issuers: `ok`, `failed`. @alert `failed` rises: rotated keys are not
+   * picked up
+   */
   keySetFetches: ['key_set_fetches_total', 'Fetches of the key sets of JWT issuers, by result', 'result'],
 };
 
@@ -81,14 +94,18 @@ const GAUGES: Readonly<Record<keyof DataPlaneFigures, Row>> = {
   queued: ['queued', 'Requests waiting for a slot'],
   /** @alert it differs between data planes for more than 10 s */
   endpoints: ['endpoints', 'Endpoints in the table'],
-  /** Endpoints that the current leader has not confirmed; they are used. @alert above 0 for more than 10 s while there is a leader */
+  /**
+   * Endpoints that the current leader has not confirmed; they are used. @alert above 0 for more than 10 s
+   * while there is a leader
+   */
   unconfirmed: ['endpoints_unconfirmed', 'Endpoints that the current leader has not confirmed'],
   functions: ['functions', 'Functions in the table'],
   /** @alert it differs between data planes for more than 10 s */
   keys: ['keys', 'Keys of callers in the table'],
   rateBuckets: ['rate_buckets', 'Token buckets of rate limits in memory'],
   /**
-   * Functions whose newest routes are not in use yet: a revision there has no sandbox, and the previous one serves.
+   * Functions whose newest routes are not in use yet: a revision there has no sandbox, and the previous one
+   * serves.
    * @alert above 0 for longer than a cold start takes
    */
   unfollowed: ['functions_unfollowed', 'Functions whose newest routes are not in use yet'],
@@ -98,7 +115,9 @@ const GAUGES: Readonly<Record<keyof DataPlaneFigures, Row>> = {
   specIndex: ['spec_index', 'Log index of the last function change applied'],
   /** @alert it stays below `baton_raft_term` for more than 5 s */
   term: ['term', 'Highest term seen'],
-  /** 1 once the tables were filled, by a leader or from the file. @alert 0 for more than 10 s: it returns 503 */
+  /**
+   * 1 once the tables were filled, by a leader or from the file. @alert 0 for more than 10 s: it returns 503
+   */
   synced: ['synced', '1 once the function and endpoint tables are loaded'],
 };
 

@@ -14,7 +14,10 @@ import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts
 
 /** Chunks are copied into blocks of this size, because a small chunk may keep a whole read buffer alive. */
 const BLOCK_BYTES = 16_384;
-/** A body of this size is buffered even if others have used up the budget. The listener reads as much of any request. */
+/**
+ * A body of this size is buffered even if others have used up the budget. The listener reads as much of any
+ * request.
+ */
 const SMALL_BODY_BYTES = 65_536;
 
 /** The memory that the buffered bodies of a data plane use, in total and by revision. */

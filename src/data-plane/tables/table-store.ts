@@ -38,7 +38,10 @@ interface EncodedSpecs {
   readonly checksum: number;
 }
 
-/** Encodes specs again only after a change: they are most of a large file, and endpoints change far more often. */
+/**
+ * Encodes specs again only after a change: they are most of a large file, and endpoints change far more
+ * often.
+ */
 export class SpecEncoder {
   #last: EncodedSpecs | undefined;
 
@@ -71,7 +74,8 @@ function encodeSpecs(specs: SpecSnapshot): EncodedSpecs {
 }
 
 /**
- * Encodes the file in pieces, each one when it is requested, so that large tables do not block other work. All pieces are as of the call.
+ * Encodes the file in pieces, each one when it is requested, so that large tables do not block other work.
+ * All pieces are as of the call.
  */
 export function* encodeTables(
   { specs, endpoints }: SavedTables,

@@ -45,7 +45,10 @@ import { decodeTables, encodeTables, SpecEncoder } from './table-store.ts';
 import type { MissingVolume } from '../../core/model/functions/volume.ts';
 
 const EXPIRE_EVERY_MS = 10_000;
-/** An unchanged table is written again, so that its file does not look outdated while a leader still confirms it. */
+/**
+ * An unchanged table is written again, so that its file does not look outdated while a leader still confirms
+ * it.
+ */
 const CONFIRM_FILE_EVERY_MS = 60_000;
 /**
  * The pause between two writes, as a multiple of the last write's duration. It limits the cost of large

@@ -1,4 +1,7 @@
-/** The certificates in a deployment's folder. `certificates.json` lists them, so that they can be renewed, also with further names. */
+/**
+ * The certificates in a deployment's folder. `certificates.json` lists them, so that they can be renewed,
+ * also with further names.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,5 +1,6 @@
 /**
- * The files that a deployment's processes read, secrets included: one nats.conf per server, one configuration per process.
+ * The files that a deployment's processes read, secrets included: one nats.conf per server, one configuration
+ * per process.
  *
  *   DF1  every secret is generated once and written only to the files of processes that need it;
  *   DF2  every server, member or host that a file names belongs to the same site.

@@ -156,7 +156,10 @@ async function writeSite(directory: string, layout: keyof typeof FILES, site: Si
   if (certificates.length > 0) await makeCertificates(directory, cluster, { layout, certificates });
 }
 
-/** Sets the umask meanwhile: a stricter one would keep containers from their files. Only the main thread can set it. */
+/**
+ * Sets the umask meanwhile: a stricter one would keep containers from their files. Only the main thread can
+ * set it.
+ */
 async function writeInto(
   out: string,
   write: (directory: string) => Promise<string[]> | string[],
@@ -170,7 +173,10 @@ async function writeInto(
   }
 }
 
-/** It says whether the credentials are new: in the wrong working directory, a command that should change a cluster creates another. */
+/**
+ * It says whether the credentials are new: in the wrong working directory, a command that should change a
+ * cluster creates another.
+ */
 async function generateKubernetes(out: string, options: KubernetesOptions): Promise<Generated> {
   demandIsolation('kubernetes', out, options.isolation);
   const isNew = !isGenerated(out);

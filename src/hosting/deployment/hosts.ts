@@ -1,4 +1,7 @@
-/** Machines with the units of deploy/systemd. Each has a data plane and a worker; the first three or five a replica and its NATS server too. */
+/**
+ * Machines with the units of deploy/systemd. Each has a data plane and a worker; the first three or five a
+ * replica and its NATS server too.
+ */
 import { joinHostPort } from '../../lib/host-port.ts';
 import type { SiteFiles } from './files.ts';
 import { callerNames, certificateFor, PORTS, STATE_DIR, type Place, type Site } from './site.ts';

@@ -1,4 +1,7 @@
-/** The key file for secrets in a deployment's folder, and its copies for the replicas (docs/operate/backup.md#the-key-for-secrets). */
+/**
+ * The key file for secrets in a deployment's folder, and its copies for the replicas
+ * (docs/operate/backup.md#the-key-for-secrets).
+ */
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { addKey, DEFAULT_KEY_FILE, keyFileText, readKeyFile, writeKeyFile } from '../../config/key-file.ts';
@@ -10,8 +13,8 @@ import { secretManifest } from './kubernetes/secrets.ts';
 export const KEY_MANIFEST = 'secrets-key.yaml';
 
 /**
- * Creates the key file if there is none, and writes its copies. The layout is recognized by its files, so the folder may be from a release
- * without secrets.
+ * Creates the key file if there is none, and writes its copies. The layout is recognized by its files, so the
+ * folder may be from a release without secrets.
  * @param isRotation a new key is added to an existing file too
  * @returns what was written
  */

@@ -1,4 +1,7 @@
-/** Where the processes of a deployment run and how they reach each other, as in deploy/compose.yaml and deploy/kubernetes. */
+/**
+ * Where the processes of a deployment run and how they reach each other, as in deploy/compose.yaml and
+ * deploy/kubernetes.
+ */
 import type { PublicKey } from '../../config/data-plane.ts';
 import { DEFAULT_PORTS } from '../../config/jail-network.ts';
 import { DEFAULT_DOMAIN } from '../../lib/host-port.ts';
@@ -131,8 +134,8 @@ export function composeSite(cluster: string, size: SiteSize, tls = true): Site {
 const FORWARDED_PORT = 8_080;
 
 /**
- * Pods of the stateful sets in deploy/kubernetes: ids are the pods' names, hosts their names in the headless services. The pods of a set
- * mount one Secret, so they share a certificate.
+ * Pods of the stateful sets in deploy/kubernetes: ids are the pods' names, hosts their names in the headless
+ * services. The pods of a set mount one Secret, so they share a certificate.
  * @param url for callers
  */
 export function kubernetesSite(

@@ -1,4 +1,7 @@
-/** The configurations of a cluster whose processes and passwords are all known: for `baton up` and `baton generate`. */
+/**
+ * The configurations of a cluster whose processes and passwords are all known: for `baton up` and `baton
+ * generate`.
+ */
 import { assert } from '../../lib/assert.ts';
 import { renderNatsConf, type NatsUser } from '../nats/render.ts';
 import {

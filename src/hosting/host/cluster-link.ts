@@ -1,4 +1,7 @@
-/** A host's calls to its cluster. They carry the host secret, and show no certificate, so they also work after the host's have expired. */
+/**
+ * A host's calls to its cluster. They carry the host secret, and show no certificate, so they also work after
+ * the host's have expired.
+ */
 import { systemClock } from '../../os/clock.ts';
 import {
   ApiClient,

@@ -1,7 +1,8 @@
 /**
  * Chooses and changes the number of a host's data planes. A change can be repeated after an interruption.
  *
- *   HD1  a data plane runs only while NATS has its user: the cluster learns of a higher number first, and of a lower one last.
+ *   HD1  a data plane runs only while NATS has its user: the cluster learns of a higher number first, and of
+ *        a lower one last.
  */
 import { existsSync } from 'node:fs';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -64,7 +65,10 @@ export function furtherPorts(present: number, count: number): number[] {
   );
 }
 
-/** `baton host set-data-planes`. The data planes that stay are not restarted. If a new one does not start, the previous number comes back. */
+/**
+ * `baton host set-data-planes`. The data planes that stay are not restarted. If a new one does not start, the
+ * previous number comes back.
+ */
 export async function setDataPlanes(at: Surroundings, count: number, path: string): Promise<void> {
   const { paths } = at;
   // It fails if the host is not running.

@@ -1,4 +1,7 @@
-/** Removes all that `baton host` has made on this machine, and nothing else. It can be repeated, since the record goes last. */
+/**
+ * Removes all that `baton host` has made on this machine, and nothing else. It can be repeated, since the
+ * record goes last.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { batonProgram } from '../package-root.ts';

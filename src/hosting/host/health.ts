@@ -88,7 +88,10 @@ function agentCheck(paths: HostPaths, isMet: (status: AgentStatus) => boolean): 
   };
 }
 
-/** Until the cluster counts this host as active, and all its processes are ready. @param staleRun an agent whose status does not count */
+/**
+ * Until the cluster counts this host as active, and all its processes are ready.
+ * @param staleRun an agent whose status does not count
+ */
 export function untilServing(at: Surroundings, record: HostRecord, staleRun?: string): Promise<void> {
   const isActive = ({ run, state }: AgentStatus): boolean =>
     run !== staleRun && (state === 'active' || state === 'restarting');
@@ -125,7 +128,8 @@ export async function restartUntilHealthy(
 }
 
 /**
- * @param patienceMs for one obstacle. If it changes, each period uses up its share of the limit that applied then.
+ * @param patienceMs for one obstacle. If it changes, each period uses up its share of the limit that applied
+ *   then.
  * @throws BatonError `unavailable` with the last lines of the process that fails
  */
 async function untilAllPass(

@@ -1,4 +1,7 @@
-/** The private keys of a host's processes. They are made here, never leave the host, and stay when a certificate is renewed. */
+/**
+ * The private keys of a host's processes. They are made here, never leave the host, and stay when a
+ * certificate is renewed.
+ */
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { PerProcess } from '../../api/client/client.ts';

@@ -1,4 +1,7 @@
-/** The surroundings of the `baton host` commands. Tests pass a fake machine, and paths below a directory of their own. */
+/**
+ * The surroundings of the `baton host` commands. Tests pass a fake machine, and paths below a directory of
+ * their own.
+ */
 import { BatonError } from '../../lib/errors.ts';
 import type { CommandResult, Host } from '../provision/host.ts';
 import type { HostPaths } from './paths.ts';
@@ -20,7 +23,9 @@ export const steady = (at: Surroundings): Surroundings => ({
   signal: new AbortController().signal,
 });
 
-/** It only ends a command that hangs: installing packages, or `baton doctor` on a slow machine, takes minutes. */
+/**
+ * It only ends a command that hangs: installing packages, or `baton doctor` on a slow machine, takes minutes.
+ */
 const TIMEOUT_MS = 900_000;
 export const LAST_LINES = 15;
 

@@ -1,4 +1,7 @@
-/** The ports of a host that serve the public: on which IP versions they listen, and which of them its own jails may call. */
+/**
+ * The ports of a host that serve the public: on which IP versions they listen, and which of them its own
+ * jails may call.
+ */
 import { existsSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { hostAndPort } from '../../lib/host-port.ts';
@@ -29,7 +32,10 @@ export function outwardHost({
   return isDualStack === true && listenHost === '0.0.0.0' && existsSync(IPV6_INTERFACES) ? '::' : listenHost;
 }
 
-/** Ports 443 and 80 follow `caller`. The internal ports stay as they are, because a firewall may have only rules for IPv4. */
+/**
+ * Ports 443 and 80 follow `caller`. The internal ports stay as they are, because a firewall may have only
+ * rules for IPv4.
+ */
 export function listeningOutwards(documents: Documents, record: HostRecord): Documents {
   const host = outwardHost(record);
   const moved = (document: object, key: string): object => ({

@@ -1,4 +1,7 @@
-/** The agent's files: the host's identity, the cluster's last reply, and the agent's status. Adjacent releases read each other's. */
+/**
+ * The agent's files: the host's identity, the cluster's last reply, and the agent's status. Adjacent releases
+ * read each other's.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostCertificates, HostConfig, InitHostsRequest } from '../../api/client/client.ts';
@@ -15,7 +18,10 @@ export interface Account {
 
 /** Written before anything else, and removed last. Only the holder of the lock changes it. */
 export interface HostRecord {
-  /** `preparing`: the agent must not run yet. `leaving`: the cluster has released the host, and its files are being removed. */
+  /**
+   * `preparing`: the agent must not run yet. `leaving`: the cluster has released the host, and its files are
+   * being removed.
+   */
   readonly stage: 'preparing' | 'member' | 'leaving';
   readonly origin: 'init' | 'join';
   readonly usesSystemd: boolean;
@@ -23,16 +29,25 @@ export interface HostRecord {
   readonly isReplica: boolean;
   /** It had static files, and so has data from before this record. */
   readonly isAdopted?: boolean;
-  /** It serves ports 443 and 80 unless its settings differ. Absent: it was adopted, or set up without root or by release 0.3. */
+  /**
+   * It serves ports 443 and 80 unless its settings differ. Absent: it was adopted, or set up without root or
+   * by release 0.3.
+   */
   readonly isPublic?: boolean;
-  /** Callers and the command line reach it over IPv4 and IPv6. Absent: it was adopted, or set up before release 0.9. */
+  /**
+   * Callers and the command line reach it over IPv4 and IPv6. Absent: it was adopted, or set up before
+   * release 0.9.
+   */
   readonly isDualStack?: boolean;
   /** Absent: one. */
   readonly dataPlanes?: number;
   /** The number that `init` or `join` changes to, once the host serves. */
   readonly plannedDataPlanes?: number;
   readonly address: string;
-  /** Where callers and operators reach it: `--public-address`, or the address that `init` was given, if NAT maps it to `address`. */
+  /**
+   * Where callers and operators reach it: `--public-address`, or the address that `init` was given, if NAT
+   * maps it to `address`.
+   */
   readonly publicAddress?: string | undefined;
   readonly listenHost: string;
   readonly secret: string;

@@ -2,7 +2,8 @@
  * `baton host recover`: continues a cluster with this host as its only replica host (docs/operate/backup.md).
  *
  *   HV1  it is refused while a majority of the replicas responds, or one that has applied more entries;
- *   HV2  once the replica is the only member, the leader frees the queue from the lost servers, and a repeated command only continues the removals.
+ *   HV2  once the replica is the only member, the leader frees the queue from the lost servers, and a
+ *        repeated command only continues the removals.
  */
 import { systemClock } from '../../os/clock.ts';
 import type { ApiClient, Host, Replica } from '../../api/client/client.ts';
@@ -20,7 +21,10 @@ import { batonIn } from './releases/release.ts';
 
 const POLL_MS = 250;
 
-/** @param isForced the operator has confirmed the loss @returns the addresses of the hosts that it has removed */
+/**
+ * @param isForced the operator has confirmed the loss
+ * @returns the addresses of the hosts that it has removed
+ */
 export async function recoverHost(at: Surroundings, isForced: boolean): Promise<string[]> {
   const { paths } = at;
   const record = memberRecord(paths);
@@ -55,7 +59,10 @@ type Member = Pick<Replica, 'id' | 'role' | 'voter' | 'learner' | 'appliedIndex'
 
 const addressOf = ({ grpc }: Member): string => hostAndPort(grpc).host;
 
-/** Refuses a recovery while a majority responds, or a replica that has applied more entries (HV1). @throws BatonError `conflict` */
+/**
+ * Refuses a recovery while a majority responds, or a replica that has applied more entries (HV1).
+ * @throws BatonError `conflict`
+ */
 export function demandBestSurvivor(replicas: readonly Member[], self: string): void {
   const members = replicas.filter(({ learner }) => !learner);
   const live = members.filter(({ role }) => role !== 'unreachable');

@@ -1,4 +1,6 @@
-/** Starts a host that is set up, and waits until it serves. Without systemd it then stays in the foreground. */
+/**
+ * Starts a host that is set up, and waits until it serves. Without systemd it then stays in the foreground.
+ */
 import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../../os/clock.ts';
@@ -105,8 +107,9 @@ async function announce(
 }
 
 /**
- * Applies settings.yaml. The agent reads it when it starts, and restarts the processes whose sections have changed. If the host does not
- * serve then, the previous settings come back, and stay until the file changes or the next reload.
+ * Applies settings.yaml. The agent reads it when it starts, and restarts the processes whose sections have
+ * changed. If the host does not serve then, the previous settings come back, and stay until the file changes
+ * or the next reload.
  */
 export async function reloadHost(at: Surroundings): Promise<void> {
   const { paths } = at;

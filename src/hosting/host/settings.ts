@@ -1,4 +1,7 @@
-/** `settings.yaml`: the operator's own keys, with a section for each process. The agent merges them into the files that it writes. */
+/**
+ * `settings.yaml`: the operator's own keys, with a section for each process. The agent merges them into the
+ * files that it writes.
+ */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
@@ -31,7 +34,10 @@ export const SETTINGS_TEMPLATE = `# This host's own settings: a section for each
 /** The agent writes these keys too, but the cluster does not depend on their values. */
 const REPLACEABLE =
   /^(?:[\w-]+\.(?:admin\.|queue\.elastic$)|worker\.(?:ports\.|callerUrl$)|data-plane\.(?:caller\.port|public|advertiseUrl)$)/;
-/** The cluster's certificate stays first: functions and clients that call the host's address trust only the cluster's authority. */
+/**
+ * The cluster's certificate stays first: functions and clients that call the host's address trust only the
+ * cluster's authority.
+ */
 const APPENDED = 'data-plane.caller.tls';
 /** Absent from the generated files, since the processes' defaults are needed, or added after the settings. */
 const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost|data-plane\.sharedPorts)$/;
@@ -39,7 +45,10 @@ const RESERVED = /^(?:control-plane\.secretsKeyFile|worker\.listenHost|data-plan
 const section = z.record(z.string(), z.unknown(), 'not a map of keys').nullish();
 const sections = z.strictObject({ 'control-plane': section, 'data-plane': section, worker: section });
 
-/** A host without a replica ignores `control-plane`, so that all hosts can have the same file. @throws BatonError `invalid-argument` */
+/**
+ * A host without a replica ignores `control-plane`, so that all hosts can have the same file.
+ * @throws BatonError `invalid-argument`
+ */
 export function readSettings(paths: HostPaths): Documents {
   const file = settingsFile(paths);
   if (!existsSync(file)) return {};
@@ -47,7 +56,10 @@ export function readSettings(paths: HostPaths): Documents {
   return Object.fromEntries(given.filter(([, keys]) => isMap(keys)));
 }
 
-/** The configurations with the settings merged in. @throws BatonError `invalid-argument` that names a key of the agent */
+/**
+ * The configurations with the settings merged in.
+ * @throws BatonError `invalid-argument` that names a key of the agent
+ */
 export function withSettings(
   paths: HostPaths,
   host: Listening,
@@ -110,7 +122,10 @@ export interface CheckedSettings {
   readonly publicPorts: readonly number[];
 }
 
-/** Reads the file, and checks it with the processes' own schemas. @throws BatonError `invalid-argument` that names the key */
+/**
+ * Reads the file, and checks it with the processes' own schemas.
+ * @throws BatonError `invalid-argument` that names the key
+ */
 export function checkSettings(
   paths: HostPaths,
   host: Listening & { readonly isReplica: boolean },

@@ -13,7 +13,9 @@ import { hideFromGit, makeTopology, writeTopology, type TopologyOptions } from '
 
 const CLOSED = { hostPorts: [], hostNetworks: [], entryPorts: {}, adminPorts: {} };
 
-/** Creates the files and starts nothing. cluster.json comes last, so that an incomplete bootstrap is repeated. */
+/**
+ * Creates the files and starts nothing. cluster.json comes last, so that an incomplete bootstrap is repeated.
+ */
 export async function createCluster(
   directory: string,
   options: TopologyOptions,

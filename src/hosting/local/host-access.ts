@@ -100,7 +100,9 @@ export function workerKeysOf(cluster: LocalCluster, access: HostAccess): object 
   };
 }
 
-/** Not the workers' `ports`: jails listen in networks of their own, and MongoDB's 27017 lies in that range. */
+/**
+ * Not the workers' `ports`: jails listen in networks of their own, and MongoDB's 27017 lies in that range.
+ */
 export function ownPorts(
   { nats, replicas, dataPlanes }: LocalCluster,
   { entryPorts, adminPorts }: HostAccess,
@@ -115,8 +117,9 @@ export function ownPorts(
 }
 
 /**
- * Whether release f1505d3 made the directory, whose functions reached the whole host. 8021aab wrote the same cluster.json, but added a
- * .gitignore, made the replicas' data private, and renamed a field of the worker's first log line.
+ * Whether release f1505d3 made the directory, whose functions reached the whole host. 8021aab wrote the same
+ * cluster.json, but added a .gitignore, made the replicas' data private, and renamed a field of the worker's
+ * first log line.
  */
 function predatesJails(directory: string, { workers, replicas, isolation, tls }: LocalCluster): boolean {
   if (

@@ -18,7 +18,9 @@ const REASON = /^none: (?<reason>.*)$/;
 
 const NEEDS_ROOT = 'only root can start jails';
 
-/** @throws BatonError `forbidden` for an ordinary user, before a cluster is created whose workers cannot start */
+/**
+ * @throws BatonError `forbidden` for an ordinary user, before a cluster is created whose workers cannot start
+ */
 export function demandRootForJails(natsServer: string): void {
   if (process.platform !== 'linux' || process.getuid?.() === 0) return;
   throw new BatonError('forbidden', `--isolation jail: ${NEEDS_ROOT}`, {

@@ -1,8 +1,9 @@
 /**
  * `baton up`, `down`, `start` and `stop`: a cluster of real processes in one directory of this machine.
  *
- * `down` also stops an `up` in the foreground. `start` returns when the processes listen and, if there is a leader, the workers have
- * reported to it. All four refuse another user's cluster, except that root may stop any.
+ * `down` also stops an `up` in the foreground. `start` returns when the processes listen and, if there is a
+ * leader, the workers have reported to it. All four refuse another user's cluster, except that root may stop
+ * any.
  */
 import { join, resolve } from 'node:path';
 import { loadLocalCluster, urlOf, type LocalCluster } from '../../config/cluster.ts';
@@ -98,10 +99,12 @@ export function isRunning(directory: string): boolean {
 }
 
 /**
- * Creates the cluster if there is none, starts processes that do not run, and resolves once requests can be served. If it is interrupted or
- * a process does not start, it stops the processes that it started, and no others. It also restores the previous settings and their workers.
- * A resize is not undone: the next call finishes it.
- * @param options of a new cluster. An existing one takes `resize`, `isolation`, `hostPorts` and `hostNetworks`, if they are set
+ * Creates the cluster if there is none, starts processes that do not run, and resolves once requests can be
+ * served. If it is interrupted or a process does not start, it stops the processes that it started, and no
+ * others. It also restores the previous settings and their workers. A resize is not undone: the next call
+ * finishes it.
+ * @param options of a new cluster. An existing one takes `resize`, `isolation`, `hostPorts` and
+ *   `hostNetworks`, if they are set
  * @param keep processes stay running even if the cluster does not become ready
  * @throws BatonError `canceled` with the signal
  */
@@ -125,7 +128,8 @@ export async function up(
       const isResizing = await startAll(directory, options, natsServer, launch);
       isStarted = true;
       if (!isResizing) return;
-      // The majority of a running cluster may come to depend on the replicas that this command starts, so they stay in any case.
+      // The majority of a running cluster may come to depend on the replicas that this command starts, so
+      // they stay in any case.
       if (wasRunning) launch.staysUp = true;
       await finishResize(directory, natsServer, launch);
     };
@@ -157,8 +161,8 @@ export async function up(
 }
 
 /**
- * Another program or `baton up` may take a port between its choice and the start of its process. A new cluster then gets other ports. In
- * any other, only the data plane at the usual port moves (reconfigure.ts).
+ * Another program or `baton up` may take a port between its choice and the start of its process. A new
+ * cluster then gets other ports. In any other, only the data plane at the usual port moves (reconfigure.ts).
  */
 async function despiteLostPort(
   directory: string,
@@ -188,7 +192,10 @@ function takenPortOf(error: unknown): number | undefined {
   return typeof port === 'number' ? port : logged === null ? undefined : Number(logged[1] ?? logged[2]);
 }
 
-/** Applies the options to the files, and starts the processes that do not run. @returns whether a resize remains to be done */
+/**
+ * Applies the options to the files, and starts the processes that do not run.
+ * @returns whether a resize remains to be done
+ */
 async function startAll(
   directory: string,
   options: TopologyOptions,

@@ -22,8 +22,9 @@ import { extraAuthorities, LOG_FILE, type Command } from '../processes.ts';
 import { relocateVolumes, shareVolumes } from '../volumes.ts';
 
 /**
- * NATS shares the machine with all other processes. For each message, Go wakes a second thread if it may use an idle core
- * (https://pkg.go.dev/runtime#hdr-Environment_Variables); on two cores, that is a quarter of the server's CPU time.
+ * NATS shares the machine with all other processes. For each message, Go wakes a second thread if it may use
+ * an idle core (https://pkg.go.dev/runtime#hdr-Environment_Variables); on two cores, that is a quarter of the
+ * server's CPU time.
  */
 const NATS_CORES = Math.max(1, Math.floor(availableParallelism() / 2));
 
@@ -189,7 +190,9 @@ function siteOf({ id: self, directory }: Member, cluster: LocalCluster): WholeSi
   };
 }
 
-/** The configuration that the process would have in any deployment, with the keys that differ on one machine. */
+/**
+ * The configuration that the process would have in any deployment, with the keys that differ on one machine.
+ */
 function configOf(member: Member, cluster: LocalCluster): object {
   const { id, kind, directory } = member;
   const site = siteOf(member, cluster);

@@ -6,7 +6,9 @@ const TIMEOUT_MS = 2_000;
 
 export type Metrics = ReadonlyMap<string, number>;
 
-/** Undefined when it does not answer. Samples with labels stand under their whole name, `name{label="value"}`. */
+/**
+ * Undefined when it does not answer. Samples with labels stand under their whole name, `name{label="value"}`.
+ */
 export async function readMetrics(
   baseUrl: string,
   identity?: Identity,

@@ -1,4 +1,7 @@
-/** The supervisor's part in storage-repair.ts: it ends the server, which is then restarted like any process that has exited. */
+/**
+ * The supervisor's part in storage-repair.ts: it ends the server, which is then restarted like any process
+ * that has exited.
+ */
 import { join } from 'node:path';
 import type { LocalCluster } from '../../config/cluster.ts';
 import { joinHostPort } from '../../lib/host-port.ts';

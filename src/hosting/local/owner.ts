@@ -1,6 +1,7 @@
 /**
- * Keeps `sudo` from mixing two users in one local cluster. A cluster's files are private, and a user cannot signal root's processes, so a
- * user would lose control of a cluster that root has started in their directory. Every command that starts or stops processes checks this.
+ * Keeps `sudo` from mixing two users in one local cluster. A cluster's files are private, and a user cannot
+ * signal root's processes, so a user would lose control of a cluster that root has started in their
+ * directory. Every command that starts or stops processes checks this.
  */
 import { accessSync, constants, existsSync, mkdtempSync, readdirSync, rmdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -54,7 +55,9 @@ function ownersOf(directory: string): number[] {
     .flatMap((file) => (existsSync(file) ? (statSync(file, { throwIfNoEntry: false })?.uid ?? []) : []));
 }
 
-/** Some file systems, such as a virtual machine's shared folder, show one owner for the files of all users. */
+/**
+ * Some file systems, such as a virtual machine's shared folder, show one owner for the files of all users.
+ */
 function ownerOfNewFiles(directory: string): number | undefined {
   try {
     const probe = mkdtempSync(join(directory, '.owner-'));
@@ -73,7 +76,8 @@ async function hintFor(
   owner: number,
 ): Promise<string> {
   if (effect === 'stops') return `run: ${sudoBaton(args)}`;
-  // Root may have no source of a server, because sudo drops a mirror, a proxy and the PATH with Go. Other users cannot read this one's cache.
+  // Root may have no source of a server, because sudo drops a mirror, a proxy and the PATH with Go. Other
+  // users cannot read this one's cache.
   const natsServer =
     self === ROOT || owner === ROOT
       ? await installedPath('nats-server')

@@ -1,4 +1,7 @@
-/** `queue.yaml`: an optional file in which the user of a local cluster sets the keys that its generated configurations leave out. */
+/**
+ * `queue.yaml`: an optional file in which the user of a local cluster sets the keys that its generated
+ * configurations leave out.
+ */
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';

@@ -1,4 +1,6 @@
-/** The settings that `baton up` can change on an existing cluster. Its workers apply them when they restart. */
+/**
+ * The settings that `baton up` can change on an existing cluster. Its workers apply them when they restart.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { join } from 'node:path';
 import { loadLocalCluster, type LocalCluster } from '../../config/cluster.ts';
@@ -36,7 +38,9 @@ export async function reconfigure(
   };
 }
 
-/** Other programs and clusters also like the usual port, and may have taken it while this cluster was down. */
+/**
+ * Other programs and clusters also like the usual port, and may have taken it while this cluster was down.
+ */
 async function withFreePort(
   directory: string,
   cluster: LocalCluster,

@@ -1,8 +1,9 @@
 /**
- * The wait for local processes that are starting. A busy machine prolongs it, but a cluster that is stuck fails as early as on an idle one.
+ * The wait for local processes that are starting. A busy machine prolongs it, but a cluster that is stuck
+ * fails as early as on an idle one.
  *
- * It lasts up to five minutes. It fails earlier if no further process has become ready for 30 s, without the time in which one computes, or
- * waits for a processor or the disk.
+ * It lasts up to five minutes. It fails earlier if no further process has become ready for 30 s, without the
+ * time in which one computes, or waits for a processor or the disk.
  */
 import { systemClock } from '../../os/clock.ts';
 import type { BatonError } from '../../lib/errors.ts';
@@ -32,7 +33,10 @@ export function isAnyBusy(members: readonly Pick<Member, 'directory'>[]): boolea
   });
 }
 
-/** `until`, for as long as there is progress. An obstacle with a new line is progress, and one that returns is none. */
+/**
+ * `until`, for as long as there is progress. An obstacle with a new line is progress, and one that returns is
+ * none.
+ */
 export function untilStarted<T>(
   attempt: () => Promise<T | Obstacle>,
   { isBusy, failure, ...polling }: Startup,

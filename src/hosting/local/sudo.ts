@@ -5,7 +5,10 @@ import { shellWord } from '../host/paths.ts';
 import { batonProgram } from '../package-root.ts';
 import { tools } from '../provision/tools.ts';
 
-/** A cluster of root's gets a directory of its own, because root's private files would lock a user out of theirs. */
+/**
+ * A cluster of root's gets a directory of its own, because root's private files would lock a user out of
+ * theirs.
+ */
 const ROOT_DIRECTORY = '/var/lib/baton-local';
 
 /** The folders that every distribution's `secure_path` or default PATH has, in their order. */

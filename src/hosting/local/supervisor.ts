@@ -16,7 +16,9 @@ import { reportHang, watchedMembers } from './watched.ts';
 const STOPPED_POLL_MS = 250;
 const RESTARTS: RestartPolicy = { delayMs: 0, maxPauseMs: 10_000 };
 
-/** Another `baton up` may resize the cluster or change its settings. The last readable cluster.json counts. */
+/**
+ * Another `baton up` may resize the cluster or change its settings. The last readable cluster.json counts.
+ */
 function following(directory: string): () => LocalCluster {
   let cluster = openCluster(directory);
   const file = new PolledFiles(
@@ -53,7 +55,10 @@ export function startSupervisor(directory: string, self: readonly string[]): voi
   startDetached(own, { file, args: [...args, 'supervise', '--dir', directory] });
 }
 
-/** Restarts processes that end or hang, with growing pauses, and NATS servers that have stopped storing, until the signal. */
+/**
+ * Restarts processes that end or hang, with growing pauses, and NATS servers that have stopped storing, until
+ * the signal.
+ */
 export async function supervise(directory: string, signal: AbortSignal, progress: Progress): Promise<void> {
   const current = following(directory);
   const { path } = await provision('nats-server', progress);

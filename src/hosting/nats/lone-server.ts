@@ -1,11 +1,15 @@
 /**
- * Gives JetStream a leader on a clustered nats-server that has no other server. A standalone server cannot join a cluster without a
- * restart, so the first server is clustered from its first start. It then needs a second server, the helper, for a few seconds:
+ * Gives JetStream a leader on a clustered nats-server that has no other server. A standalone server cannot
+ * join a cluster without a restart, so the first server is clustered from its first start. It then needs a
+ * second server, the helper, for a few seconds:
  *
- *   LN1  a new JetStream group has two peers at least. The helper is the second, and is then removed from the group;
- *   LN2  a Raft group starts only once its server has a route (`run` in nats-server's raft.go): after every start of the server, and
- *        when the stream's last other copy is dropped. For this the helper runs without JetStream;
- *   LN3  a group is formed only by a server that has no other server in its configuration, and is not joining;
+ *   LN1  a new JetStream group has two peers at least. The helper is the second, and is then removed from the
+ *        group;
+ *   LN2  a Raft group starts only once its server has a route (`run` in nats-server's raft.go): after every
+ *        start of the server, and when the stream's last other copy is dropped. For this the helper runs
+ *        without JetStream;
+ *   LN3  a group is formed only by a server that has no other server in its configuration, and is not
+ *        joining;
  *   LN4  each step follows from the server's own report, so the work can be interrupted and repeated.
  */
 import { spawn } from 'node:child_process';
@@ -22,7 +26,10 @@ import { Obstacle, sleep, until, type Attempt } from '../../lib/waiting.ts';
 import { Identity } from '../../tls/identity.ts';
 import { renderNatsConf, type NatsConf } from './render.ts';
 
-/** `peer` is the hash of the name (`getHash` in nats-server's events.go). A server that has restarted knows only the hash. */
+/**
+ * `peer` is the hash of the name (`getHash` in nats-server's events.go). A server that has restarted knows
+ * only the hash.
+ */
 const HELPER = { name: 'helper', peer: 'kTxEX66k' } as const;
 const META = '_meta_';
 const CHECK_MS = 1_000;
@@ -30,7 +37,10 @@ const POLL_MS = 200;
 const RETRY_MS = 500;
 const ROUTE_MS = 2_000;
 const REQUEST_MS = 2_000;
-/** The server is on this machine, and refuses at once if it does not run. A slow machine needs seconds for the TLS handshake. */
+/**
+ * The server is on this machine, and refuses at once if it does not run. A slow machine needs seconds for the
+ * TLS handshake.
+ */
 const CONNECT_MS = 10_000;
 /** Several of JetStream's elections, which take up to 9 s each. */
 const HELP_MS = 60_000;
@@ -46,7 +56,10 @@ export interface LoneServerOptions {
   readonly signal: AbortSignal;
 }
 
-/** Helps the server whenever it needs it, until `signal` aborts. It does nothing to a server that has peers, and never rejects. */
+/**
+ * Helps the server whenever it needs it, until `signal` aborts. It does nothing to a server that has peers,
+ * and never rejects.
+ */
 export async function tendLoneServer(options: LoneServerOptions): Promise<void> {
   const { conf, logger, signal } = options;
   let failingSinceMs: number | undefined;
@@ -70,7 +83,10 @@ export async function tendLoneServer(options: LoneServerOptions): Promise<void> 
   }
 }
 
-/** Resolves when the server runs, and its JetStream group has a leader and no helper. Rejects only when `signal` aborts. */
+/**
+ * Resolves when the server runs, and its JetStream group has a leader and no helper. Rejects only when
+ * `signal` aborts.
+ */
 export async function untilJetStreamLeads(conf: NatsConf, signal: AbortSignal): Promise<void> {
   const check = async (connection: NatsConnection): Promise<boolean> =>
     isSettled((await reportOf(connection, conf.serverName)).meta_cluster);
@@ -177,7 +193,9 @@ function hasHelper({ leader, replicas = [] }: MetaGroup): boolean {
   return leader === HELPER.name || replicas.some(({ peer }) => peer === HELPER.peer);
 }
 
-/** Only a server that has no other server in its configuration, and is not joining, may form a group (LN3). */
+/**
+ * Only a server that has no other server in its configuration, and is not joining, may form a group (LN3).
+ */
 function mayFormGroup({ leader, cluster_size, replicas = [] }: MetaGroup, conf: NatsConf): boolean {
   const isNew = !leader && cluster_size === 2 && replicas.every(({ name }) => name === conf.serverName);
   return isNew && conf.routes?.others.length === 0 && conf.routes.elastic?.isJoining === false;
@@ -246,7 +264,10 @@ export async function withServer<T>(
   }
 }
 
-/** The helper and its directory end with the shell's standard input, so they do not outlast a process that is killed. */
+/**
+ * The helper and its directory end with the shell's standard input, so they do not outlast a process that is
+ * killed.
+ */
 const HELPER_SCRIPT = `trap '' INT TERM HUP PIPE; exec 3<&0
 "$1" -c "$2/nats.conf" & server=$!
 (read -r _ <&3; kill -KILL $server) 2>/dev/null &

@@ -26,7 +26,10 @@ export interface NatsRoutes {
   readonly password: string;
   /** The other servers' addresses for routes. */
   readonly others: readonly string[];
-  /** This server's address as the others have it. Without it they also try its IP address, without end if its certificate lacks that. */
+  /**
+   * This server's address as the others have it. Without it they also try its IP address, without end if its
+   * certificate lacks that.
+   */
   readonly advertise?: string | undefined;
   /** For a cluster whose number of servers changes, down to one: see lone-server.ts. */
   readonly elastic?:
@@ -49,8 +52,8 @@ export interface NatsConf {
   /** For clients and routes; absolute paths. */
   readonly tls?: TlsFiles | undefined;
   /**
-   * With `tls`, the only public keys that are accepted: SHA-256 of the SubjectPublicKeyInfo, in hex. `routes` includes this server's own.
-   * A server's key is also accepted from a client.
+   * With `tls`, the only public keys that are accepted: SHA-256 of the SubjectPublicKeyInfo, in hex. `routes`
+   * includes this server's own. A server's key is also accepted from a client.
    */
   readonly pinnedKeys?:
     { readonly clients: readonly string[]; readonly routes: readonly string[] } | undefined;
@@ -107,8 +110,9 @@ export function renderNatsConf(conf: NatsConf, template: string = natsConfTempla
 const JOINING_ROUTES = 8;
 
 /**
- * A server that starts with an empty store expects as many JetStream peers as it has routes, and wins an election only with the votes of
- * all (`bootstrapRaftNode` and `runAsCandidate` in nats-server's raft.go). It ignores routes to itself, and the path of a URL.
+ * A server that starts with an empty store expects as many JetStream peers as it has routes, and wins an
+ * election only with the votes of all (`bootstrapRaftNode` and `runAsCandidate` in nats-server's raft.go). It
+ * ignores routes to itself, and the path of a URL.
  */
 function routeUrls({ password, others, elastic }: NatsRoutes): string[] {
   const urlOf = (address: string): string => `nats://route:${encodeURIComponent(password)}@${address}`;
@@ -181,7 +185,8 @@ function fill(line: string, values: Values): string {
   return line.replaceAll(/\$\{([A-Z_]+)\}/g, (_whole, name: string) => {
     const value = values[name];
     if (typeof value !== 'string') throw new BatonError('internal', `nats.conf: no value for ${name}`);
-    // A path may have any character. NATS knows the escapes of quotes, backslashes and line ends as JSON writes them.
+    // A path may have any character. NATS knows the escapes of quotes, backslashes and line ends as JSON
+    // writes them.
     if (/_(FILE|DIR)$/.test(name)) return JSON.stringify(value).slice(1, -1);
     if (!PLAIN.test(value))
       throw new BatonError(

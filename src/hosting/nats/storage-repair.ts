@@ -1,7 +1,9 @@
 /**
- * Restarts a NATS server that has stopped storing, once its disk has room again. NATS keeps a write error until it restarts.
+ * Restarts a NATS server that has stopped storing, once its disk has room again. NATS keeps a write error
+ * until it restarts.
  *
- *   NS1  a restart interrupts the bus, so it needs the same fault in two reports, and a disk that can be written and has room;
+ *   NS1  a restart interrupts the bus, so it needs the same fault in two reports, and a disk that can be
+ *        written and has room;
  *   NS2  if the fault returns, the pause between restarts doubles.
  */
 import type { NatsConnection } from 'nats';

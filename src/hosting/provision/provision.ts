@@ -1,7 +1,8 @@
 /**
- * Finds or installs a server, and only one from its makers or from the user. The first of these sources wins: the user's variable, a
- * suitable version on the PATH or in the cache, the official release with its pinned checksum, and a build with Go. An older version that
- * is already installed is the last resort. If all fail, one line has the reasons and says what to install.
+ * Finds or installs a server, and only one from its makers or from the user. The first of these sources wins:
+ * the user's variable, a suitable version on the PATH or in the cache, the official release with its pinned
+ * checksum, and a build with Go. An older version that is already installed is the last resort. If all fail,
+ * one line has the reasons and says what to install.
  */
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -121,7 +122,10 @@ function installedPrograms(tool: Tool, host: Host): InstalledProgram[] {
   return [...onPath, ...inCache].filter(({ path }) => host.isExecutable(path));
 }
 
-/** The version that it reports; undefined if it does not run. `otherwise`: for builds that name none (toxiproxy's own does not). */
+/**
+ * The version that it reports; undefined if it does not run. `otherwise`: for builds that name none
+ * (toxiproxy's own does not).
+ */
 async function versionOf(
   tool: Tool,
   host: Host,
@@ -246,7 +250,8 @@ async function fromGo(
   progress: Progress,
   folder: string,
 ): Promise<Provisioned | string> {
-  // An older Go fetches the toolchain that the module names, or else says which it needs (https://go.dev/doc/toolchain).
+  // An older Go fetches the toolchain that the module names, or else says which it needs
+  // (https://go.dev/doc/toolchain).
   if ((await host.run('go', ['version'], { timeoutMs: VERSION_TIMEOUT_MS })).code !== 0) return 'no Go';
   progress(`building ${tool.name} ${tool.version} with Go (once, about a minute) …`);
   const built = await host.run('go', ['install', tool.go.module], {

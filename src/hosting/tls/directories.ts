@@ -1,4 +1,7 @@
-/** An authority and what it issues, each in a directory with the files of src/tls/files.ts. The library is loaded when it is needed. */
+/**
+ * An authority and what it issues, each in a directory with the files of src/tls/files.ts. The library is
+ * loaded when it is needed.
+ */
 import { existsSync } from 'node:fs';
 import { writeAtomically } from '../../os/atomic-file.ts';
 import { filesIn, readKeyPair, readPem } from '../../tls/files.ts';

@@ -1,4 +1,7 @@
-/** The watchdog's requests. They need neither a leader nor the bus, and keep their connection, so that a flood of new ones cannot delay them. */
+/**
+ * The watchdog's requests. They need neither a leader nor the bus, and keep their connection, so that a flood
+ * of new ones cannot delay them.
+ */
 import { Agent, request } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import type { NatsConnection } from 'nats';
@@ -19,7 +22,8 @@ export interface Probe {
 
 /** @param url returns 200 once the process has loaded its state */
 export function httpProbe(url: string, signal: AbortSignal): Probe {
-  // The request stays on this host and has no secret, and a hang must also be found while certificates are replaced.
+  // The request stays on this host and has no secret, and a hang must also be found while certificates are
+  // replaced.
   const agent = url.startsWith('https:')
     ? new TlsAgent({ keepAlive: true, rejectUnauthorized: false })
     : new Agent({ keepAlive: true });

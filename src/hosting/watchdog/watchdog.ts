@@ -14,7 +14,10 @@ export interface Watched {
   readonly id: string;
   /** Undefined: it does not run. */
   readonly find: () => Promise<StartedProcess | undefined> | StartedProcess | undefined;
-  /** Called for each new process; the signal ends the probe's connection. Undefined: a Node process without a port. */
+  /**
+   * Called for each new process; the signal ends the probe's connection. Undefined: a Node process without a
+   * port.
+   */
   readonly probe?: (signal: AbortSignal) => Probe;
 }
 

@@ -1,4 +1,7 @@
-/** JetStream's Raft groups as nats-server reports them (`ClusterInfo` in its stream.go, `MetaClusterInfo` in monitor.go). */
+/**
+ * JetStream's Raft groups as nats-server reports them (`ClusterInfo` in its stream.go, `MetaClusterInfo` in
+ * monitor.go).
+ */
 
 export interface GroupPeer {
   /** A hash of the server's name. */

@@ -1,4 +1,7 @@
-/** A NATS server's report of its own health (`healthz` in nats-server's monitor.go). The system user may ask for it. */
+/**
+ * A NATS server's report of its own health (`healthz` in nats-server's monitor.go). The system user may ask
+ * for it.
+ */
 
 export const HEALTH_SUBJECT = '$SYS.REQ.SERVER.PING.HEALTHZ';
 
@@ -12,12 +15,18 @@ export interface HealthReply {
 /** After a failed write, a server stores nothing more until it restarts. */
 export interface StorageFault {
   readonly server: string;
-  /** `off`: it has turned JetStream off. It does so when its disk is full, and when it is removed from JetStream's group. */
+  /**
+   * `off`: it has turned JetStream off. It does so when its disk is full, and when it is removed from
+   * JetStream's group.
+   */
   readonly kind: 'full' | 'off' | 'failed';
   readonly error: string;
 }
 
-/** Other errors, such as a copy that is behind, end by themselves. @param reply to a request with `details` */
+/**
+ * Other errors, such as a copy that is behind, end by themselves.
+ * @param reply to a request with `details`
+ */
 export function storageFaultOf({ server: { name: server }, data }: HealthReply): StorageFault | undefined {
   for (const { error = '' } of data?.errors ?? []) {
     if (/jetstream not enabled/i.test(error)) return { server, kind: 'off', error };
@@ -27,8 +36,9 @@ export function storageFaultOf({ server: { name: server }, data }: HealthReply):
 }
 
 /**
- * A clustered server's health leaves out streams with one copy (`isStreamHealthy` in jetstream_cluster.go), as on a single host. But such a
- * stream returns its write error for any removal. No record has this number, so nothing is removed.
+ * A clustered server's health leaves out streams with one copy (`isStreamHealthy` in jetstream_cluster.go),
+ * as on a single host. But such a stream returns its write error for any removal. No record has this number,
+ * so nothing is removed.
  */
 export const ABSENT_SEQ: number = Number.MAX_SAFE_INTEGER;
 

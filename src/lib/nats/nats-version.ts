@@ -1,6 +1,9 @@
 /** The versions of nats-server that lack a feature or a fix. */
 
-/** The first version that has expiry per message and compare-and-set over several subjects, which the queue needs. */
+/**
+ * The first version that has expiry per message and compare-and-set over several subjects, which the queue
+ * needs.
+ */
 const QUEUE_NATS = [2, 12] as const;
 
 /** The first version that can move a stream off a server, and elect a leader without lost servers. */

@@ -35,7 +35,8 @@ export function masked(text: string, secrets: Variables): string {
 }
 
 /**
- * Adds the withheld secrets to the error of a failed command. Its output may not name the missing one, so they are mentioned in any case.
+ * Adds the withheld secrets to the error of a failed command. Its output may not name the missing one, so
+ * they are mentioned in any case.
  * @param secrets the names of all secrets of the function
  */
 export function explainWithheld(error: unknown, secrets: readonly string[], passed: Variables): unknown {

@@ -62,7 +62,8 @@ export async function buildImage(step: ImageStep, copy: WorkCopy): Promise<void>
   const [builder = ''] = step.command;
   const tag = `localhost/baton-build:${basename(dirname(copy.scratch)).slice(-16)}`;
   rmSync(imageArchive(copy.scratch), { force: true });
-  // The build takes the tag from the previous image. Removing a second tag then deletes that image, unless the user has tagged it too.
+  // The build takes the tag from the previous image. Removing a second tag then deletes that image, unless
+  // the user has tagged it too.
   const previous = `${tag}-previous`;
   spawnSync(builder, ['tag', tag, previous], { timeout: TAG_MS });
   try {

@@ -1,20 +1,24 @@
 /**
- * Gives a work copy its sources and its packages. It keeps the last installation only if a new one would give the same files.
+ * Gives a work copy its sources and its packages. It keeps the last installation only if a new one would give
+ * the same files.
  *
  * Packages are installed again, into an empty copy, in these cases:
  * - A manifest, a lock file, a patch or a local package has changed.
- * - A variable has changed that configures an installer, or that these files or a package with an install script mention.
- * - A top-level configuration file has changed that such a package mentions, or that has its name, like .puppeteerrc.cjs.
- * - A build or an install script of the project has changed an installed file. `patch-package` or `prisma generate` as the only postinstall
- *   command is an exception.
+ * - A variable has changed that configures an installer, or that these files or a package with an install
+ *   script mention.
+ * - A top-level configuration file has changed that such a package mentions, or that has its name, like
+ *   .puppeteerrc.cjs.
+ * - A build or an install script of the project has changed an installed file. `patch-package` or `prisma
+ *   generate` as the only postinstall command is an exception.
  * - The project has other install scripts, and uses Bun or Yarn 2 and later.
  * - Any source has changed, and the project has the script preinstall, prepublish, preprepare or postprepare.
  * - A C or C++ source has changed, and the project has a binding.gyp.
  * - Any variable of the function has changed, and a Python package was compiled.
- * - The command has `--build` or `--no-cache`. The key `build: true` and a stored `--build` keep the installation.
+ * - The command has `--build` or `--no-cache`. The key `build: true` and a stored `--build` keep the
+ *   installation.
  *
- * Otherwise all files that are neither sources nor installed are removed, including node_modules/.cache, and the project's install scripts
- * run again. Only the compiler caches of Next.js stay.
+ * Otherwise all files that are neither sources nor installed are removed, including node_modules/.cache, and
+ * the project's install scripts run again. Only the compiler caches of Next.js stay.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -208,7 +208,10 @@ function filesOf(directory: string, entries: readonly string[], withSettings = t
   };
 }
 
-/** Whether an entry of the directory is compiled from TypeScript, or is the target of the build's commands or of a script that they run. */
+/**
+ * Whether an entry of the directory is compiled from TypeScript, or is the target of the build's commands or
+ * of a script that they run.
+ */
 function isWritten(directory: string, path: string): boolean {
   if (path.endsWith('.js') && statOf(path.replace(/js$/, 'ts')) !== undefined) return true;
   const { lines, run } = buildCode(directory);

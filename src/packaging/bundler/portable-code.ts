@@ -17,8 +17,8 @@ export function portableCode(code: string, inputs: ReadonlySet<string>): string 
 }
 
 /**
- * Removes the parts of a path that depend on the layout of directories: "../../lib/x.ts" becomes "lib/x.ts", and files of an installed package
- * begin with "node_modules".
+ * Removes the parts of a path that depend on the layout of directories: "../../lib/x.ts" becomes "lib/x.ts",
+ * and files of an installed package begin with "node_modules".
  */
 function portable(path: string): string {
   return path.replace(/^.*\/(?=node_modules\/)|^(\.\.\/)+/, '');

@@ -55,7 +55,10 @@ export function dataFilesOf<File extends OwnFile>(
   });
 }
 
-/** Whether the code names the file's directory, as in `config/${stage}.json`, or builds its name from the stage. */
+/**
+ * Whether the code names the file's directory, as in `config/${stage}.json`, or builds its name from the
+ * stage.
+ */
 export function mayChoose(code: OwnFile, path: string, directories: readonly string[]): boolean {
   if (isForAnotherStage(path)) return false;
   const directory = dirname(path);

@@ -126,7 +126,10 @@ export class FileChoice {
     );
   }
 
-  /** Notes the entries of the function's directory that are not in the tree, except for the modules of its bundle. */
+  /**
+   * Notes the entries of the function's directory that are not in the tree, except for the modules of its
+   * bundle.
+   */
   noteRest(bundled: readonly string[]): void {
     const { home } = this.#tree;
     const places = [...bundled, ...this.#tree.contents.keys()];

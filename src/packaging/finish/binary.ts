@@ -45,7 +45,9 @@ export interface Binary {
   readonly needed?: readonly string[];
   /** Whether it also searches for libraries in absolute directories of its own choice. */
   readonly hasSearchPath?: boolean;
-  /** The dynamic symbols and their versions that tie it to glibc, Node or Python, with spaces between them. */
+  /**
+   * The dynamic symbols and their versions that tie it to glibc, Node or Python, with spaces between them.
+   */
   readonly symbols?: string;
 }
 

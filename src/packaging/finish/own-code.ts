@@ -118,7 +118,8 @@ function reachedFrom(files: readonly string[], root: string): ReadonlySet<string
       ...paths.map(({ parts }) => join(...parts)).filter((name) => CODE.test(name)),
     ];
     for (const place of names.flatMap((name) => [join(dirname(file), name), join(root, name)])) {
-      // TypeScript imports a module by the name of its output, so it is also looked up without that extension.
+      // TypeScript imports a module by the name of its output, so it is also looked up without that
+      // extension.
       const found = findModule(place) ?? findModule(place.replace(/\.[cm]?js$/, ''));
       if (found !== undefined) reached.add(found);
     }

@@ -44,7 +44,10 @@ export class SiteOrigin {
     return this.#isOutput || this.#isWritten(name);
   }
 
-  /** Whether it is the output of an earlier build, and the present build has written the index page but not this file. */
+  /**
+   * Whether it is the output of an earlier build, and the present build has written the index page but not
+   * this file.
+   */
   isLeftOver(name: string): boolean {
     return this.#isOutput && this.#isWritten('index.html') && !this.#isWritten(name);
   }

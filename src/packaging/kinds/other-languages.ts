@@ -12,7 +12,10 @@ import { readSourceText } from '../../config/text.ts';
 
 interface Language {
   readonly files: readonly string[];
-  /** Matches a start command that needs the project's packages. With `build`, the match is the path of the build's output. */
+  /**
+   * Matches a start command that needs the project's packages. With `build`, the match is the path of the
+   * build's output.
+   */
   readonly started: RegExp;
   readonly build?: (project: Project) => readonly string[];
   readonly hint: (project: Project) => string;

@@ -37,7 +37,10 @@ export const processesOnly: Row = {
   }),
 };
 
-/** Whether the table's finding stays although the project declares no web process. Any sign of a server is enough. */
+/**
+ * Whether the table's finding stays although the project declares no web process. Any sign of a server is
+ * enough.
+ */
 export async function keepsFinding(project: Project, { kind }: Finding): Promise<boolean> {
   const { deployed, tasks, kind: asked } = project.request;
   if (asked !== undefined || kind === 'dockerfile') return true;

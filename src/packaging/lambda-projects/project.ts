@@ -119,7 +119,10 @@ export function unreadLines({ functions, otherRoutes, overridden }: LambdaProjec
   ];
 }
 
-/** Names each key that was not applied. Call it after the functions' code was chosen, which applies further keys. */
+/**
+ * Names each key that was not applied. Call it after the functions' code was chosen, which applies further
+ * keys.
+ */
 export function unappliedLines({ root }: LambdaProject): readonly string[] {
   const fields = root
     .unapplied()

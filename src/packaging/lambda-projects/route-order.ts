@@ -75,7 +75,10 @@ function competes(one: DeclaredRoute, other: DeclaredRoute): boolean {
   return one.api.isDeclared || other.api.isDeclared || shapeOf(one) === shapeOf(other);
 }
 
-/** Adds the protected routes of other APIs that would fall to a wider open route, whose function may have the same code. */
+/**
+ * Adds the protected routes of other APIs that would fall to a wider open route, whose function may have the
+ * same code.
+ */
 function withGuards(own: Routes, all: Routes): Routes {
   const guards = all.filter((route) => {
     const rivals = route.isProtected ? own.filter((one) => overlaps(one, route)) : [];

@@ -59,7 +59,9 @@ function macrosOf(template: Field): readonly Field[] {
   );
 }
 
-/** Whether a route of plain CloudFormation has an access rule, and may be part of an API that baton serves. */
+/**
+ * Whether a route of plain CloudFormation has an access rule, and may be part of an API that baton serves.
+ */
 function protectsSamApi(resource: Field, template: Field): boolean {
   const own = resource.at('Properties');
   const api = resourceAt(own.at(own.at('ApiId').exists ? 'ApiId' : 'RestApiId'), template);

@@ -55,7 +55,10 @@ export class ModuleSyntax {
     return this.exports.some((name) => name === UNKNOWN || HANDLER_NAMES.has(name));
   }
 
-  /** Whether it has a hook of baton's runtime, and calls `listen` only in functions, as a hook does to warm an application up. */
+  /**
+   * Whether it has a hook of baton's runtime, and calls `listen` only in functions, as a hook does to warm an
+   * application up.
+   */
   get leavesListeningToHooks(): boolean {
     const found = this.#collect(({ node, isInFunction }) => {
       if (node.type === 'CallExpression' && !isInFunction && nameOf(node.callee) === 'listen')
@@ -67,7 +70,9 @@ export class ModuleSyntax {
     );
   }
 
-  /** Whether it defines a `fetch`, or a function of a request, as a handler does and a page's script does not. */
+  /**
+   * Whether it defines a `fetch`, or a function of a request, as a handler does and a page's script does not.
+   */
   get takesRequests(): boolean {
     const keys = this.#collect(({ node }) => (node.type === 'Property' ? [nameOf(node) ?? ''] : []));
     const hasFetch = keys.includes('fetch') || this.exports.includes('fetch');

@@ -102,7 +102,10 @@ class PackageSearch {
     this.#looksAbove = looksAbove;
   }
 
-  /** Whether each package outside has a link in the program's directory, and has its own dependencies inside itself. */
+  /**
+   * Whether each package outside has a link in the program's directory, and has its own dependencies inside
+   * itself.
+   */
   get isSelfContained(): boolean {
     return this.#isSelfContained;
   }
@@ -113,7 +116,9 @@ class PackageSearch {
     return path === undefined || this.#visited.has(realpathSync(path)) || this.#isInside(realpathSync(path));
   }
 
-  /** Adds a package and, in turn, its dependencies. One that is not installed is skipped: it may be optional. */
+  /**
+   * Adds a package and, in turn, its dependencies. One that is not installed is skipped: it may be optional.
+   */
   need(wanted: string, directory: string): void {
     const queue: (readonly [name: string, from: string])[] = [[wanted, directory]];
     for (const [name, from] of queue) {

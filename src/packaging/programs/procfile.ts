@@ -77,7 +77,9 @@ export function procfileLine(directory: string): string | undefined {
   return procfileLines(directory).get('web');
 }
 
-/** Whether the name is that of a task which people run by hand: `db-seed` is, and `migration-worker` is not. */
+/**
+ * Whether the name is that of a task which people run by hand: `db-seed` is, and `migration-worker` is not.
+ */
 export function isOneOff(name: string): boolean {
   const words = name.split(/[_-]|(?<=[a-z])(?=[A-Z])/).map((word) => word.toLowerCase());
   const telling = words.filter((word) => !NEUTRAL_WORDS.has(word));

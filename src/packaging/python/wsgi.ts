@@ -47,7 +47,8 @@ export function wsgiDefaults(
 }
 
 /**
- * Whether a deployed function's `bufferBodyMiB` is the default for its earlier code, so that the new code is judged afresh.
+ * Whether a deployed function's `bufferBodyMiB` is the default for its earlier code, so that the new code is
+ * judged afresh.
  */
 export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runtime: string): boolean {
   if (inForce['bufferBodyMiB'] !== BUFFER_BODY_MIB) return false;
@@ -55,7 +56,9 @@ export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runti
   return inForce['runtime'] !== runtime || isWsgi(command.join(' '), undefined);
 }
 
-/** Follows the scripts that the command names, and their local imports, to the first sign of either interface. */
+/**
+ * Follows the scripts that the command names, and their local imports, to the first sign of either interface.
+ */
 function isWsgi(command: string, directory: string | undefined): boolean {
   const files = new Set<string>();
   const judgeCommand = (text: string): boolean | undefined => {

@@ -72,7 +72,8 @@ export class EntrySocket extends Duplex implements StreamEvents {
     if (this.#isAborted || this.destroyed) return;
     this.#isAborted = true;
     this.channel?.reset();
-    // Only the sandbox's own reset is ECONNRESET: after an upload, that code may end a complete response (h1-connection.ts).
+    // Only the sandbox's own reset is ECONNRESET: after an upload, that code may end a complete response
+    // (h1-connection.ts).
     const error =
       abort.kind === 'lost'
         ? new Error('the connection to the worker was lost')

@@ -155,7 +155,10 @@ export class RequestWriter implements ByteSink {
     if (this.#isBodyStarted && !this.#finished) this.#request.body?.cancel();
   }
 
-  /** Whether the kernel took no byte of the request. A broken pipe on the very first write means that the sandbox had closed before. */
+  /**
+   * Whether the kernel took no byte of the request. A broken pipe on the very first write means that the
+   * sandbox had closed before.
+   */
   nothingWritten(error: Error): boolean {
     return (error as NodeJS.ErrnoException).code === 'EPIPE' && !this.#isBodyStarted;
   }

@@ -85,7 +85,8 @@ export class H2Exchange implements Exchange {
     this.#phase = 'head';
     this.#carrier = carrier;
     this.#reset = (code) => carrier.reset(stream, code);
-    // Node emits `response` in a later tick. On a socket that is written in JavaScript (entry-socket.ts), data may come before it.
+    // Node emits `response` in a later tick. On a socket that is written in JavaScript (entry-socket.ts),
+    // data may come before it.
     this.#answer = new BodyPipe(
       () => void stream.resume(),
       () => this.#giveUp(),
@@ -154,7 +155,8 @@ export class H2Exchange implements Exchange {
     else if (phase === 'head') this.#handlers.onFailure(failure, error);
   }
 
-  // ---- events of the stream -----------------------------------------------------------------------------------------
+  // ---- events of the stream
+  // -----------------------------------------------------------------------------------------
 
   #onInterim(raw: readonly string[]): void {
     const status = statusOf(raw);
@@ -197,7 +199,8 @@ export class H2Exchange implements Exchange {
     this.#complete(stream);
   }
 
-  // ---- ends ---------------------------------------------------------------------------------------------------------
+  // ---- ends
+  // ---------------------------------------------------------------------------------------------------------
 
   #complete(stream: ClientHttp2Stream): void {
     // The sandbox may respond before it has read the whole request, and then does not want the rest.

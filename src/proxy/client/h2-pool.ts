@@ -46,7 +46,9 @@ export class H2Pool {
     this.#dispatch();
   }
 
-  /** Opens no more sessions, because the address may soon be another sandbox's. The others close when idle. */
+  /**
+   * Opens no more sessions, because the address may soon be another sandbox's. The others close when idle.
+   */
   forget(): void {
     this.#isForgotten = true;
     for (const session of this.#sessions) session.forget();

@@ -120,7 +120,8 @@ export class H2Session implements Carrier {
       maxHeaderListPairs: limits.requestHeaderCount,
       settings: { enablePush: false, maxHeaderListSize: limits.requestHeaderBytes },
     });
-    // The stream closes itself at its end. If Node's wrapper shut it down too, a late write would fail an assertion (`JSStreamSocket.doWrite`).
+    // The stream closes itself at its end. If Node's wrapper shut it down too, a late write would fail an
+    // assertion (`JSStreamSocket.doWrite`).
     if (socket instanceof EntrySocket) this.client.socket.allowHalfOpen = true;
     this.client.on('remoteSettings', () => this.#onSettings());
     this.client.on('goaway', (_code: number, lastStreamId: number) => {
@@ -210,7 +211,8 @@ export class H2Session implements Carrier {
     this.#rest();
   }
 
-  // ---- calls --------------------------------------------------------------------------------------------------------
+  // ---- calls
+  // --------------------------------------------------------------------------------------------------------
 
   #onSettings(): void {
     if (this.#phase === 'greeting') {
@@ -222,7 +224,8 @@ export class H2Session implements Carrier {
     this.#rest();
   }
 
-  // ---- ends ---------------------------------------------------------------------------------------------------------
+  // ---- ends
+  // ---------------------------------------------------------------------------------------------------------
 
   /** Destroys the socket. With unsent bytes, Node 20 may never return from `client.destroy()`. */
   breakOff(): void {

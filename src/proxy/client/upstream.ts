@@ -277,8 +277,9 @@ export class SocketUpstream implements Upstream {
       pool.provenIdleMs = Math.min(pool.provenIdleMs, idledMs / 2);
       if (pool.idle[0] !== undefined) this.#sweepAfter(expiryMs(pool, pool.idle[0]));
     }
-    // A dying process closes its descriptors one by one, which takes a while on a busy machine. The next request on an idle connection
-    // would be lost as well; on a new connection it is refused, and can be sent elsewhere.
+    // A dying process closes its descriptors one by one, which takes a while on a busy machine. The next
+    // request on an idle connection would be lost as well; on a new connection it is refused, and can be sent
+    // elsewhere.
     if (closedWhile === 'busy' || isBecauseOfAnswer) for (const idle of [...pool.idle]) idle.destroy();
     const next = pool.waiting.shift();
     if (next !== undefined) this.#start(next);

@@ -9,8 +9,8 @@
 import { limits } from '../../lib/limits.ts';
 
 /**
- * The responses with which the listener itself rejects a request. A code that is no `ErrorReason` (data-plane/http/answers.ts) has its text
- * for docs/reference/errors.md here.
+ * The responses with which the listener itself rejects a request. A code that is no `ErrorReason`
+ * (data-plane/http/answers.ts) has its text for docs/reference/errors.md here.
  */
 export const REFUSALS = {
   badRequest: { status: 400, reason: 'bad-request' },

@@ -17,7 +17,10 @@ const OF_CONNECTION: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-/** The standard headers that `node:http2` knows. It throws if some of them are repeated, and which ones depends on its version. */
+/**
+ * The standard headers that `node:http2` knows. It throws if some of them are repeated, and which ones
+ * depends on its version.
+ */
 const JOINED: ReadonlySet<unknown> = new Set(
   Object.entries(constants)
     .filter(([key, name]) => key.startsWith('HTTP2_HEADER_') && name !== 'set-cookie')

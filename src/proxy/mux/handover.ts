@@ -128,7 +128,8 @@ export class SocketSender {
    */
   connect(offer: string, connection: Socket): void {
     const [name = '', secret = '', origin] = offer.slice(OFFER.length).split(' ');
-    // Behind a proxy or a tunnel, the data plane may be on another host, and a stranger may have the name on this one.
+    // Behind a proxy or a tunnel, the data plane may be on another host, and a stranger may have the name on
+    // this one.
     if (origin !== endOf(connection.remoteAddress, connection.remotePort)) return;
     try {
       this.#channel ??= connectToName(NAME_PREFIX + name);

@@ -15,7 +15,10 @@ export const INITIAL_WINDOW_BYTES = 65_536;
 const SHARE = 1 / 8;
 /** The time that is added to a round trip for the event loops at both ends. */
 const TURNS_MS = 5;
-/** A window needs no more than this, plus what 2 Gbit/s carry in a round trip. More would only fill memory when the reader stalls. */
+/**
+ * A window needs no more than this, plus what 2 Gbit/s carry in a round trip. More would only fill memory
+ * when the reader stalls.
+ */
 const LOCAL_BYTES = 262_144;
 const BYTES_PER_MS = 250_000;
 

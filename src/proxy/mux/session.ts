@@ -126,7 +126,9 @@ export class MuxSession {
     this.#send(FRAME.ping, 0);
   }
 
-  /** Asks the data plane to open its streams on a new connection, including those that are not accepted yet. */
+  /**
+   * Asks the data plane to open its streams on a new connection, including those that are not accepted yet.
+   */
   goAway(): void {
     this.#send(FRAME.goAway, 0);
   }

@@ -166,7 +166,10 @@ export class CallerTunnel implements ByteSink {
     reset(this.#socket);
   }
 
-  /** Resets a tunnel whose caller reads nothing, or stays silent after the sandbox's end. While both sides are open, silence ends nothing (TU1). */
+  /**
+   * Resets a tunnel whose caller reads nothing, or stays silent after the sandbox's end. While both sides are
+   * open, silence ends nothing (TU1).
+   */
   check(): void {
     const socket = this.#socket;
     const clock = this.#clock;

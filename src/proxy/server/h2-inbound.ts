@@ -228,7 +228,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
     this.abort();
   }
 
-  /** Resets the stream with INTERNAL_ERROR. `close(code)` would first send END_STREAM, which marks the response as complete. */
+  /**
+   * Resets the stream with INTERNAL_ERROR. `close(code)` would first send END_STREAM, which marks the
+   * response as complete.
+   */
   abort(): void {
     this.#stream.destroy(BROKEN_OFF);
   }

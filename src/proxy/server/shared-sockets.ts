@@ -33,7 +33,10 @@ export interface SharedSockets {
   handOn(): void;
 }
 
-/** Lets each process resume the TLS sessions of the others. A change of the certificates ends the sessions, as in a single process. */
+/**
+ * Lets each process resume the TLS sessions of the others. A change of the certificates ends the sessions, as
+ * in a single process.
+ */
 export function shareTickets(server: TlsServer, shared: SharedSockets, certificates?: Certificates): void {
   let applied: { readonly secret: string; readonly context: SecureContext | undefined } | undefined;
   server.prependListener('connection', () => {

@@ -1,4 +1,7 @@
-/** Notices the random values that a template draws while it loads. All its clones would have them (docs/internals/adr/0054-clone-files-and-randomness.md). */
+/**
+ * Notices the random values that a template draws while it loads. All its clones would have them
+ * (docs/internals/adr/0054-clone-files-and-randomness.md).
+ */
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { findSourceMap, syncBuiltinESMExports } from 'node:module';
@@ -11,7 +14,10 @@ const MODULE = /^(?:file:|\/)/;
 const FRAMES = 16;
 /** A stack trace takes far longer than a draw, and a load may draw millions of values. */
 const TRACED_DRAWS = 2_000;
-/** The caller of a draw that is not traced, or whose stack has only Node's own code, as in `setTimeout(randomUUID)`. */
+/**
+ * The caller of a draw that is not traced, or whose stack has only Node's own code, as in
+ * `setTimeout(randomUUID)`.
+ */
 const UNKNOWN = 'unidentified code';
 
 /** The stack of each traced draw. Undefined: nothing is watched. */
@@ -86,8 +92,8 @@ export function watchDraws(): void {
 const packageOf = (file: string): string | undefined => PACKAGE.exec(file)?.[1];
 
 /**
- * A package's file that has registered a reset is trusted to repeat its draws, also those through the package's other files. The function's
- * own code is not: its callback may have another purpose.
+ * A package's file that has registered a reset is trusted to repeat its draws, also those through the
+ * package's other files. The function's own code is not: its callback may have another purpose.
  * @param resetting the files that have registered a callback for each clone
  * @returns the packages, and the function's own files, whose random values all clones would share
  */

@@ -1,4 +1,7 @@
-/** Forks this Node process. Node does not support that; V8 does with `--single-threaded` (docs/internals/adr/0045-clones.md). */
+/**
+ * Forks this Node process. Node does not support that; V8 does with `--single-threaded`
+ * (docs/internals/adr/0045-clones.md).
+ */
 import { constants, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { reseed } from './reseeding.ts';
@@ -52,7 +55,9 @@ export class Forker {
     this.#c = Object.fromEntries(entries) as Record<keyof typeof PROTOTYPES, Native>;
   }
 
-  /** File operations, lookups and the like. One that runs in libuv's threads would never finish in a clone. */
+  /**
+   * File operations, lookups and the like. One that runs in libuv's threads would never finish in a clone.
+   */
   get pendingRequests(): number {
     const count = new Uint32Array(1);
     this.#c.memcpy(count, this.#c.defaultLoop() + ACTIVE_REQUESTS_OFFSET, count.byteLength);
@@ -62,7 +67,8 @@ export class Forker {
   /** @returns 0 in the child, which must call {@link becomeClone} before it returns to the event loop */
   fork(): number {
     const { madvise, fork } = this.#c;
-    // V8 marks each page that it maps MADV_DONTFORK. The calls fail for the gaps, and still cover the rest (madvise(2)).
+    // V8 marks each page that it maps MADV_DONTFORK. The calls fail for the gaps, and still cover the rest
+    // (madvise(2)).
     for (const { from, bytes } of this.#ranges) madvise(from, bytes, MADV_DOFORK);
     return this.#checked('fork', fork());
   }
@@ -76,7 +82,10 @@ export class Forker {
     this.#exitWithoutThreads();
   }
 
-  /** Node would wait for threads that only the template has. It prints an uncaught error after the `exit` event, which is too late here. */
+  /**
+   * Node would wait for threads that only the template has. It prints an uncaught error after the `exit`
+   * event, which is too late here.
+   */
   #exitWithoutThreads(): void {
     const emit = process.emit.bind(process) as (...given: unknown[]) => boolean;
     Object.assign(process, {
@@ -138,7 +147,10 @@ export class Forker {
   }
 }
 
-/** The address space without the kernel's own mappings, at which madvise would stop. V8's heap is in the lowest range, which comes last. */
+/**
+ * The address space without the kernel's own mappings, at which madvise would stop. V8's heap is in the
+ * lowest range, which comes last.
+ */
 function forkableRanges(): readonly { readonly from: bigint; readonly bytes: bigint }[] {
   const maps = readFileSync('/proc/self/maps', 'latin1');
   const ranges = [];

@@ -1,9 +1,15 @@
-/** Gives each clone its own random numbers. OpenSSL reseeds itself after a fork; V8's generator and Node's caches do not. */
+/**
+ * Gives each clone its own random numbers. OpenSSL reseeds itself after a fork; V8's generator and Node's
+ * caches do not.
+ */
 import crypto from 'node:crypto';
 import { Script } from 'node:vm';
 import { noteDraw } from './draws.ts';
 
-/** Node fills a cache for this many calls at once (lib/internal/crypto/random.js). The self-test notices a larger one. */
+/**
+ * Node fills a cache for this many calls at once (lib/internal/crypto/random.js). The self-test notices a
+ * larger one.
+ */
 const CACHED_UUIDS = 128;
 const CACHED_INTEGERS = 1_024;
 
@@ -28,7 +34,10 @@ function random(): number {
   return ((next32() >>> 5) * 2 ** 26 + (next32() >>> 6)) / 2 ** 53;
 }
 
-/** V8's `Math.random` cannot be seeded again. Call this before the function loads, which may keep a reference to it. */
+/**
+ * V8's `Math.random` cannot be seeded again. Call this before the function loads, which may keep a reference
+ * to it.
+ */
 export function replaceMathRandom(): void {
   crypto.randomFillSync(state);
   Math.random = random;

@@ -1,6 +1,7 @@
 /**
- * A template is like a startup snapshot, so libraries get the same callbacks (https://nodejs.org/api/v8.html#startup-snapshot-api). They
- * register them only while `isBuildingSnapshot()` is true.
+ * A template is like a startup snapshot, so libraries get the same callbacks
+ * (https://nodejs.org/api/v8.html#startup-snapshot-api). They register them only while `isBuildingSnapshot()`
+ * is true.
  */
 import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';

@@ -1,6 +1,7 @@
 /**
- * A shim that loads its function and then only forks (docs/internals/adr/0045-clones.md). While it forks it never returns to the event loop,
- * so no timer of the function runs in it, and all clones begin in the same state.
+ * A shim that loads its function and then only forks (docs/internals/adr/0045-clones.md). While it forks it
+ * never returns to the event loop, so no timer of the function runs in it, and all clones begin in the same
+ * state.
  */
 import {
   closeSync,

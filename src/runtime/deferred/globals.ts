@@ -1,6 +1,7 @@
 /**
- * Chooses a function's `Request`, `Response` and `Headers` (docs/internals/adr/0057-deferred-requests-and-responses.md). With the
- * deferred classes a function never sees an object of Node's: `fetch` and WebAssembly, which take and return them, convert.
+ * Chooses a function's `Request`, `Response` and `Headers`
+ * (docs/internals/adr/0057-deferred-requests-and-responses.md). With the deferred classes a function never
+ * sees an object of Node's: `fetch` and WebAssembly, which take and return them, convert.
  */
 import { nodeClasses } from '../node-classes.ts';
 import { loadUndiciOnDemand } from '../undici.ts';
@@ -24,7 +25,10 @@ const PRELOADS = /(?:^|[\s"])(?:-r|--require|--import|--(?:experimental[-_])?loa
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** Call this once, before the function loads. @throws TypeError for an unknown value of `BATON_WEB_CLASSES` */
+/**
+ * Call this once, before the function loads.
+ * @throws TypeError for an unknown value of `BATON_WEB_CLASSES`
+ */
 export function installClasses({ BATON_WEB_CLASSES: wanted = '', NODE_OPTIONS = '' }: Variables): void {
   if (wanted !== '' && wanted !== 'node')
     throw new TypeError(

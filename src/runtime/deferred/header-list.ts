@@ -1,6 +1,7 @@
 /**
- * The state of a deferred `Headers` (https://fetch.spec.whatwg.org/#concept-header-list). It accepts only names and values that need no
- * conversion and cannot fail. Any other argument builds Node's object, which then holds the headers.
+ * The state of a deferred `Headers` (https://fetch.spec.whatwg.org/#concept-header-list). It accepts only
+ * names and values that need no conversion and cannot fail. Any other argument builds Node's object, which
+ * then holds the headers.
  */
 import { nodeClasses } from '../node-classes.ts';
 import type { State } from './members.ts';

@@ -89,7 +89,10 @@ function forNode(headers: unknown): unknown {
   return copiedList(headers)?.real() ?? headers;
 }
 
-/** The options of a request or response, for Node. They may be an object with getters, such as another request. */
+/**
+ * The options of a request or response, for Node. They may be an object with getters, such as another
+ * request.
+ */
 export function initForNode(init: unknown): unknown {
   if (typeof init !== 'object' || init === null) return init;
   const get = (_: object, key: string | symbol): unknown =>

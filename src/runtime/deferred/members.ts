@@ -1,6 +1,6 @@
 /**
- * Gives a deferred class the members of Node's class. Each instance has a state, which implements the common members. Any other member
- * builds Node's object, and is forwarded to it.
+ * Gives a deferred class the members of Node's class. Each instance has a state, which implements the common
+ * members. Any other member builds Node's object, and is forwarded to it.
  */
 import { inspect } from 'node:util';
 import { nodeClasses, onNodeClasses } from '../node-classes.ts';

@@ -1,4 +1,7 @@
-/** The global `Request` of a function. A caller's request has no signal, stream or object of Node's class until the function needs one. */
+/**
+ * The global `Request` of a function. A caller's request has no signal, stream or object of Node's class
+ * until the function needs one.
+ */
 import type { CallerRequest } from '../server/caller-request.ts';
 import { nodeClasses } from '../node-classes.ts';
 import { HeaderList } from './header-list.ts';

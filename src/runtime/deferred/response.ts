@@ -1,4 +1,7 @@
-/** The global `Response` of a function. A response of a string or of bytes is sent without Node's object and its stream. */
+/**
+ * The global `Response` of a function. A response of a string or of bytes is sent without Node's object and
+ * its stream.
+ */
 import { types } from 'node:util';
 import { nodeClasses } from '../node-classes.ts';
 import { HeaderList, type Pair } from './header-list.ts';
@@ -193,7 +196,10 @@ export function responseForNode(value: unknown): unknown {
 const getterOf = (key: string): unknown => Object.getOwnPropertyDescriptor(Deferred.prototype, key)?.get;
 const OWN_GETTERS = READ.map(getterOf);
 
-/** Marks the body as used. @returns undefined if the response must be read through its members, which a function may have overridden */
+/**
+ * Marks the body as used.
+ * @returns undefined if the response must be read through its members, which a function may have overridden
+ */
 export function takeWhole(response: Response): WholeResponse | undefined {
   const isPlain =
     Object.getPrototypeOf(response) === Deferred.prototype &&

@@ -1,6 +1,7 @@
 /**
- * A page that was opened before a deployment loads scripts of its own build later. A site passes such a request on to its previous revision.
- * That is a call between functions, so it reaches a revision without traffic.
+ * A page that was opened before a deployment loads scripts of its own build later. A site passes such a
+ * request on to its previous revision. That is a call between functions, so it reaches a revision without
+ * traffic.
  */
 import { logError } from '../log-error.ts';
 import type { SiteRequest, SiteResponse } from './site-response.ts';

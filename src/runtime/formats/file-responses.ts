@@ -1,5 +1,6 @@
 /**
- * The response for one file of a site: validators, ranges and compression (RFC 9110, sections 12.5.3, 13 and 14).
+ * The response for one file of a site: validators, ranges and compression (RFC 9110, sections 12.5.3, 13 and
+ * 14).
  *
  * The ETag is a hash of the content, so an unchanged file gets 304 also after a deployment. Text, fonts and
  * WebAssembly of 256 bytes to 32 MiB get Brotli or gzip. A request may have one range.

@@ -1,6 +1,6 @@
 /**
- * The adapter that is packaged with a function in another format than baton's own. It presents the function to the shim as an ordinary
- * handler or Node application, so workers need to know nothing of it.
+ * The adapter that is packaged with a function in another format than baton's own. It presents the function
+ * to the shim as an ordinary handler or Node application, so workers need to know nothing of it.
  */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { join } from 'node:path';
@@ -22,8 +22,10 @@ type Module = Readonly<Record<string, unknown>>;
 
 /**
  * @param directory the adapter's own
- * @param load imports the function's module; undefined: the function is a site, a gateway or a client of the Runtime API
- * @returns the default export of the artifact's entry; undefined, which the shim reports, if the module has no handler
+ * @param load imports the function's module; undefined: the function is a site, a gateway or a client of the
+ *   Runtime API
+ * @returns the default export of the artifact's entry; undefined, which the shim reports, if the module has
+ *   no handler
  */
 export async function adapt(
   config: AdapterConfig,

@@ -2,8 +2,8 @@
  * Converts between HTTP and the events and results of a Lambda handler, as API Gateway does:
  * https://docs.aws.amazon.com/apigateway/latest/developerguide/http-api-develop-integrations-lambda.html
  *
- * Request bodies are Base64, except for UTF-8 text, JSON, XML, JavaScript and YAML, and in format 1.0 for forms and untyped bodies. A
- * function without routes gets format 1.0 as from the route /{proxy+}.
+ * Request bodies are Base64, except for UTF-8 text, JSON, XML, JavaScript and YAML, and in format 1.0 for
+ * forms and untyped bodies. A function without routes gets format 1.0 as from the route /{proxy+}.
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -35,7 +35,10 @@ const NOT_ASCII = /[\u0080-\uffff]/;
 const JSON_TYPE: Pairs = [['content-type', 'application/json']];
 const ACCOUNT = '000000000000';
 
-/** @returns undefined if it is too large. The rest is read too: a sender that is still sending would not see the response. */
+/**
+ * @returns undefined if it is too large. The rest is read too: a sender that is still sending would not see
+ *   the response.
+ */
 export function bodyOf(incoming: IncomingMessage): Promise<Buffer | undefined> {
   const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
   if (length === undefined && coding === undefined) return Promise.resolve(Buffer.alloc(0));
@@ -177,7 +180,10 @@ function recoded(text: string, from: BufferEncoding, to: BufferEncoding): string
   return NOT_ASCII.test(text) ? Buffer.from(text, from).toString(to) : text;
 }
 
-/** A tick has the form of EventBridge's: https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-run-lambda-schedule.html */
+/**
+ * A tick has the form of EventBridge's:
+ * https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-run-lambda-schedule.html
+ */
 function tickEvent({ headers }: RequestHead, id: string): object {
   const tick = headers['x-baton-tick'];
   if (typeof tick !== 'string') return {};
@@ -221,7 +227,10 @@ export function replyOf(format: LambdaEvent, returned: unknown): Reply {
   return replyOfJson(format, Buffer.from(JSON.stringify(returned) ?? 'null'));
 }
 
-/** A plain value keeps its bytes, and so the digits of its numbers. @throws as {@link replyOf}, or SyntaxError */
+/**
+ * A plain value keeps its bytes, and so the digits of its numbers.
+ * @throws as {@link replyOf}, or SyntaxError
+ */
 export function replyOfJson(format: LambdaEvent, json: Buffer): Reply {
   if (format === 'json') return { status: 200, headers: JSON_TYPE, body: json };
   const text = json.toString() || 'null';

@@ -1,4 +1,7 @@
-/** The function that gives a Lambda project one address. It passes each request to the function of its route, which builds the event. */
+/**
+ * The function that gives a Lambda project one address. It passes each request to the function of its route,
+ * which builds the event.
+ */
 import { Agent, request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream';
 import { GATEWAY_HEADER } from '../../lib/formats.ts';

@@ -1,4 +1,7 @@
-/** The variables and globals of AWS's runtime for Node: https://docs.aws.amazon.com/lambda/latest/dg/configuration-envvars.html */
+/**
+ * The variables and globals of AWS's runtime for Node:
+ * https://docs.aws.amazon.com/lambda/latest/dg/configuration-envvars.html
+ */
 import type { LambdaConfig } from '../../lib/formats.ts';
 import { awslambda } from './lambda-stream.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Waits for the result of a Lambda handler. Up to Node 22, AWS takes it from a promise, the callback or `context.succeed`, and responds with
- * null when the event loop is empty. From Node 24 on, it takes any returned value, and has no callback. Handlers for both run here.
+ * Waits for the result of a Lambda handler. Up to Node 22, AWS takes it from a promise, the callback or
+ * `context.succeed`, and responds with null when the event loop is empty. From Node 24 on, it takes any
+ * returned value, and has no callback. Handlers for both run here.
  */
 
 type Callback = (error?: unknown, result?: unknown) => void;
@@ -11,7 +12,10 @@ const ENDS_LATER = /\.(?:succeed|fail|done)\b|\barguments\b|^[^)]*\.\.\./;
 /** A sandbox always has these open. */
 const OWN_RESOURCES = new Set(['PipeWrap', 'TCPServerWrap', 'TTYWrap']);
 const IDLE_MS = 100;
-/** Node does not list the jobs of its thread pool, such as a password hash, as resources. They show as CPU time. */
+/**
+ * Node does not list the jobs of its thread pool, such as a password hash, as resources. They show as CPU
+ * time.
+ */
 const IDLE_CPU_MICROS = 2_000;
 
 export function resultOf(handler: LambdaHandler, event: unknown, context: object): Promise<unknown> {
@@ -27,7 +31,8 @@ export function resultOf(handler: LambdaHandler, event: unknown, context: object
     // A wrapper with rest parameters may pass on the result of a synchronous handler.
     if (handler.length < 3 && isResponse(returned)) return succeed(returned);
     if (!hasCallback && (handler.length < 2 || isData(returned))) return succeed(returned);
-    // A handler without a callback may have passed its context to a library. Only the work that it has begun counts then.
+    // A handler without a callback may have passed its context to a library. Only the work that it has begun
+    // counts then.
     const hasOwnWork = (): boolean => process.getActiveResourcesInfo().length > resourcesBefore;
     const hasWork = (cpuMicros: number): boolean => hasOwnWork() || (hasCallback && hasAnyWork(cpuMicros));
     const result = handler.length < 3 ? returned : undefined;

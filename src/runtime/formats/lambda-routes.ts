@@ -1,4 +1,7 @@
-/** Chooses the route of a request among those that a Lambda project declares, as API Gateway does. `lambda.py` has a copy. */
+/**
+ * Chooses the route of a request among those that a Lambda project declares, as API Gateway does. `lambda.py`
+ * has a copy.
+ */
 import type { IncomingMessage } from 'node:http';
 import {
   ACCESS_HEADER,
@@ -48,7 +51,8 @@ export function routeOf(project: ProjectFacts, incoming: IncomingMessage): Route
   const [matched] = matchesOf(routes, incoming.method, segments);
   if (matched === undefined) return refusal(404, 'Not Found');
   const caller = head.headers[CALLER_HEADER];
-  // At an open address, a function may only be passing on a visitor's request. A gateway has checked that for its protected routes.
+  // At an open address, a function may only be passing on a visitor's request. A gateway has checked that for
+  // its protected routes.
   const admitsFunctions = forwarded?.route.isProtected ?? (isAnnounced || project.isInternal === true);
   const hasCredential = typeof caller === 'string' && (admitsFunctions || !caller.startsWith('function:'));
   if (!hasCredential && needsCredential(project, matched.route, incoming.method, segments))

@@ -1,6 +1,7 @@
 /**
- * Runs a client of Lambda's Runtime API as a child process, and passes it one event at a time. lambda.ts adds events,
- * timeouts and errors, as for any handler: https://docs.aws.amazon.com/lambda/latest/dg/runtimes-api.html
+ * Runs a client of Lambda's Runtime API as a child process, and passes it one event at a time. lambda.ts adds
+ * events, timeouts and errors, as for any handler:
+ * https://docs.aws.amazon.com/lambda/latest/dg/runtimes-api.html
  */
 import { AsyncResource } from 'node:async_hooks';
 import { spawn, type ChildProcess } from 'node:child_process';

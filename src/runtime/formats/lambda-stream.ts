@@ -1,4 +1,7 @@
-/** Response streams, as behind a function URL: https://docs.aws.amazon.com/lambda/latest/dg/config-rs-write-functions.html */
+/**
+ * Response streams, as behind a function URL:
+ * https://docs.aws.amazon.com/lambda/latest/dg/config-rs-write-functions.html
+ */
 import type { ServerResponse } from 'node:http';
 import { Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';

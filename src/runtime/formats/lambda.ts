@@ -1,9 +1,10 @@
 /**
- * Runs a handler of AWS Lambda: https://docs.aws.amazon.com/lambda/latest/dg/nodejs-handler.html. `lambda.py` does the same for Python.
+ * Runs a handler of AWS Lambda: https://docs.aws.amazon.com/lambda/latest/dg/nodejs-handler.html. `lambda.py`
+ * does the same for Python.
  *
- * A handler may return a promise or a value, or call its callback or `context.succeed`. Otherwise its result is null once its work has
- * ended. The request id is baton's call id. After a timeout, a sandbox with a concurrency above 1 finishes its other calls before it is
- * replaced.
+ * A handler may return a promise or a value, or call its callback or `context.succeed`. Otherwise its result
+ * is null once its work has ended. The request id is baton's call id. After a timeout, a sandbox with a
+ * concurrency above 1 finishes its other calls before it is replaced.
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
@@ -107,8 +108,9 @@ async function respond(
 }
 
 /**
- * AWS ends the process of a call that times out. Here that also waits until the data plane has closed the connection, so the caller gets 504
- * and not a crash, and for other calls, which exist only if the user has raised `concurrency`.
+ * AWS ends the process of a call that times out. Here that also waits until the data plane has closed the
+ * connection, so the caller gets 504 and not a crash, and for other calls, which exist only if the user has
+ * raised `concurrency`.
  * @returns to be called when the handler has finished
  */
 function watchTimeout(timeoutMs: number, socket: Socket): () => void {

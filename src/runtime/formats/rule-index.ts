@@ -7,7 +7,9 @@ export class RuleIndex<Rule> {
   readonly #rules: readonly Rule[];
   /** The positions of the rules, by the text under which they are filed. */
   readonly #positions = new Map<string, number[]>();
-  /** Those texts in order, without the empty one. A range of them with a common start serves as a trie's node. */
+  /**
+   * Those texts in order, without the empty one. A range of them with a common start serves as a trie's node.
+   */
   readonly #texts: readonly string[];
 
   constructor(rules: readonly Rule[], textsOf: (rule: Rule) => readonly string[]) {

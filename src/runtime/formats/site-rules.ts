@@ -1,8 +1,9 @@
 /**
  * Applies the rules of `_headers` and `_redirects`, which packaging has parsed.
  *
- * A rule begins with a path or a URL. `:name` matches a segment, and one `*` matches any text. The statuses 200, 400, 401, 403, 404, 410 and
- * 451 send the target's content. A forced rule hides a file under all its paths, even without a target, and forced errors ignore case.
+ * A rule begins with a path or a URL. `:name` matches a segment, and one `*` matches any text. The statuses
+ * 200, 400, 401, 403, 404, 410 and 451 send the target's content. A forced rule hides a file under all its
+ * paths, even without a target, and forced errors ignore case.
  */
 import type { HeaderRule, RedirectRule, RuleSource, SiteRules } from '../../lib/formats.ts';
 import { RuleIndex } from './rule-index.ts';

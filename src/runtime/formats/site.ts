@@ -1,5 +1,6 @@
 /**
- * Chooses the file of a static site for a request. Only paths in the site's list are served, so no URL is ever resolved on the disk.
+ * Chooses the file of a static site for a request. Only paths in the site's list are served, so no URL is
+ * ever resolved on the disk.
  *
  * Methods other than GET and HEAD get 405. A directory's path without its final slash gets 307.
  */
@@ -90,7 +91,8 @@ export class Site {
     const file = this.#rules && this.#fileAt(path);
     if (file === undefined) return undefined;
     const rules = this.#rules?.redirectsOf(request, asked, this.#pathsOf(file)) ?? [];
-    // An earlier rule that leads to the file exempts it. Other rules without `!` do not weaken one that denies.
+    // An earlier rule that leads to the file exempts it. Other rules without `!` do not weaken one that
+    // denies.
     for (const rule of rules) {
       if (rule.status < 400 && this.#targetOf(rule) === file) {
         if (isRedirect(rule)) continue;
@@ -108,7 +110,10 @@ export class Site {
     return [...own].flatMap((one) => (base === undefined ? [one] : [one, base + one]));
   }
 
-  /** Whether a placeholder has led to a denied file. A target that is denied as it is written is meant to be served this way. */
+  /**
+   * Whether a placeholder has led to a denied file. A target that is denied as it is written is meant to be
+   * served this way.
+   */
   #leaks(request: SiteRequest, { to, template }: MatchedRule, file: string): boolean {
     if (to === template || this.#rules === undefined) return false;
     const meant = new Set(this.#rules.redirectsOf(request, template).map(({ pattern }) => pattern));
@@ -238,7 +243,10 @@ function matches(pattern: string, path: string): boolean {
   return path.slice(at).endsWith(last);
 }
 
-/** The location is relative, so it is right under any prefix. Browsers do not keep a 307, which the next deployment may make wrong. */
+/**
+ * The location is relative, so it is right under any prefix. Browsers do not keep a 307, which the next
+ * deployment may make wrong.
+ */
 function redirect({ url }: SiteRequest, from: string, path: string, end: string): SiteResponse {
   const name = encodeURIComponent(path.slice(path.lastIndexOf('/') + 1));
   return plain(307, 'Temporary Redirect', { location: `${from}${name}${end}${new URL(url).search}` });

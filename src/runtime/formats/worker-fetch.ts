@@ -1,7 +1,8 @@
 /**
  * Lets `fetch` and `Request` accept the requests that Workers build from their callers', as workerd does.
  *
- * That is a stream without `duplex`, or the caller's headers with another body. A forwarded request does not follow redirects.
+ * That is a stream without `duplex`, or the caller's headers with another body. A forwarded request does not
+ * follow redirects.
  */
 
 /** workerd ignores these in a request that it sends, and Node rejects them. */
@@ -31,7 +32,8 @@ function sendable(input: Parameters<typeof fetch>[0], given: RequestInit | undef
   const headers = new Headers(init?.headers ?? request?.headers);
   for (const name of FRAMING) headers.delete(name);
   const body = init?.body ?? request?.body;
-  // The header may be that of the caller's request, whose body was replaced. Node measures any body that is no stream.
+  // The header may be that of the caller's request, whose body was replaced. Node measures any body that is
+  // no stream.
   const length = body instanceof ReadableStream ? (lengths.get(body) ?? headers.get('content-length')) : null;
   if (length === null) headers.delete('content-length');
   else headers.set('content-length', length);

@@ -2,7 +2,10 @@
 import type { Handler } from '../web-handler.ts';
 import { noteLength } from './worker-fetch.ts';
 
-/** Workers trust these, because Cloudflare sets them: https://developers.cloudflare.com/fundamentals/reference/http-headers/ */
+/**
+ * Workers trust these, because Cloudflare sets them:
+ * https://developers.cloudflare.com/fundamentals/reference/http-headers/
+ */
 const SET_BY_CLOUDFLARE = /^cf-(?:connecting-.*|ip.*|ray|visitor|worker|access-authenticated-user-email)$/;
 
 export function asWorker(handler: Handler): Handler {

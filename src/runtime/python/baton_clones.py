@@ -64,7 +64,8 @@ def become_template(own_files=()):
     os.waitpid(os.fork() or os._exit(0), 0)
     sys.stdout.flush()
     sys.stderr.flush()
-    # The collector of a clone would write to every object, and so copy it (https://docs.python.org/3/library/gc.html#gc.freeze).
+    # The collector of a clone would write to every object, and so copy it
+    # (https://docs.python.org/3/library/gc.html#gc.freeze).
     gc.collect()
     gc.freeze()
     tell(CHANNEL, kind="loaded", pid=os.getpid(), ownFiles=[0, 1, 2, CHANNEL, *own_files], ownThreads=1, drawers=drawers)

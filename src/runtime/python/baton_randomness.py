@@ -19,10 +19,12 @@ STANDARD_LIBRARY = os.path.join(os.path.dirname(os.__file__), "")
 DEVICES = ("/dev/urandom", "/dev/random", "/proc/sys/kernel/random/uuid")
 # The methods through which all others of random.Random draw.
 PRIMITIVES = ("random", "getrandbits")
-# Modules whose draws may be equal in all clones: names in a clone's own /tmp, a seed that reseed() replaces, and the keys of a dictionary in
+# Modules whose draws may be equal in all clones: names in a clone's own /tmp, a seed that reseed() replaces,
+# and the keys of a dictionary in
 # memory, which FastAPI creates at its import.
 HARMLESS = re.compile(r"(tempfile|numpy\.random(\..+)?|opentelemetry\.context)$")
-# Draws in native code cannot be seen, so a native module counts as drawing if its package is named for ids or random numbers.
+# Draws in native code cannot be seen, so a native module counts as drawing if its package is named for ids or
+# random numbers.
 NATIVE_GENERATORS = re.compile(r"uuid|ulid|cuid|ksuid|nanoid|(^|_)(xid|rng)|rand(om|$)")
 # Callers without a file of their own.
 UNKNOWN = ("unidentified code", "/")
@@ -36,7 +38,8 @@ resetting: set[str] = set()
 # Generators that the system has seeded. One with a seed of the application's choice is meant to repeat.
 generators: weakref.WeakValueDictionary[int, random.Random] = weakref.WeakValueDictionary()
 numpy_generators: list[Any] = []
-# NumPy's methods cannot be replaced, so a draw shows as a new state: generator -> its creator, and its state after the seeding.
+# NumPy's methods cannot be replaced, so a draw shows as a new state: generator -> its creator, and its state
+# after the seeding.
 numpy_states: dict[object, tuple[tuple[str, str], str]] = {}
 
 

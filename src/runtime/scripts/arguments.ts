@@ -1,7 +1,9 @@
 /** Parses the arguments with which pnpm, Yarn and Bun run a script or an installed program. */
 
 export interface Invocation {
-  /** `run`: a script, or else a program. `exec`: a program. `dlx`: a program that may have to be downloaded. */
+  /**
+   * `run`: a script, or else a program. `exec`: a program. `dlx`: a program that may have to be downloaded.
+   */
   readonly verb: 'run' | 'exec' | 'dlx';
   /** Of the script or the program. */
   readonly name: string;

@@ -1,7 +1,9 @@
 /**
- * Runs the scripts and programs of a project as pnpm, Yarn or Bun would, on a worker that lacks them (ADR 98). It installs nothing.
+ * Runs the scripts and programs of a project as pnpm, Yarn or Bun would, on a worker that lacks them (ADR
+ * 98). It installs nothing.
  *
- * Its arguments are the manager's name, the path of the worker's own copy or an empty text, and the manager's arguments.
+ * Its arguments are the manager's name, the path of the worker's own copy or an empty text, and the manager's
+ * arguments.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { accessSync, constants as files, existsSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The body of a caller's request. It is received from the start, also while the function has not asked for it. */
+/**
+ * The body of a caller's request. It is received from the start, also while the function has not asked for
+ * it.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { whenLeft } from '../caller-signal.ts';
 
@@ -7,7 +10,10 @@ const BUFFER_BYTES = 65_536;
 
 type Reader = Pick<ReadableStreamDefaultController<Buffer>, 'close' | 'desiredSize' | 'enqueue' | 'error'>;
 
-/** With backpressure. The unread part is discarded after the response, because the next request follows on the connection. */
+/**
+ * With backpressure. The unread part is discarded after the response, because the next request follows on the
+ * connection.
+ */
 export class CallerBody {
   readonly #incoming: IncomingMessage;
   /** Those that no stream has taken. */
@@ -38,8 +44,8 @@ export class CallerBody {
   /** Call this at most once. */
   bytes(): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      // V8 allocates a function that is assigned directly to a property in its old generation. It would keep each request until a
-      // major collection, and the heap would grow by 100 MiB.
+      // V8 allocates a function that is assigned directly to a property in its old generation. It would keep
+      // each request until a major collection, and the heap would grow by 100 MiB.
       const onEnd = (): void => {
         const chunks = this.#take();
         if (this.#end instanceof Error) reject(this.#end);

@@ -65,7 +65,10 @@ export class CallerRequest {
     for (let i = 0; i + 1 < rawHeaders.length; i += 2) visit(rawHeaders[i] ?? '', rawHeaders[i + 1] ?? '');
   }
 
-  /** Node's object, without the headers: its constructor would sort, copy and validate them a second time. Call this at most once. */
+  /**
+   * Node's object, without the headers: its constructor would sort, copy and validate them a second time.
+   * Call this at most once.
+   */
   build(): Request {
     this.#aborter = new AbortController();
     const isOpen = !this.#response.closed;

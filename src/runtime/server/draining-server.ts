@@ -1,6 +1,7 @@
 /**
- * An HTTP server that can stop without cutting anything off. node:http takes a connection for idle once `end()` was called on
- * its response, and closes it with bytes still unwritten; here a connection is idle when its last response has been written.
+ * An HTTP server that can stop without cutting anything off. node:http takes a connection for idle once
+ * `end()` was called on its response, and closes it with bytes still unwritten; here a connection is idle
+ * when its last response has been written.
  */
 import {
   createServer,
@@ -25,11 +26,13 @@ export class DrainingServer {
   #onDrained: () => void = () => undefined;
 
   /**
-   * @param isLimited the sandbox has a concurrency limit: if a caller closes its side, ours closes when the handler is done
+   * @param isLimited the sandbox has a concurrency limit: if a caller closes its side, ours closes when the
+   *   handler is done
    * @param onUpgrade gets requests to change to another protocol; without it they are requests like any other
    */
   constructor(onRequest: RequestListener, isLimited: boolean, onUpgrade?: UpgradeListener) {
-    // The data plane in front has its own, configured limits; a pooled connection must not be closed under it. It is told this time.
+    // The data plane in front has its own, configured limits; a pooled connection must not be closed under
+    // it. It is told this time.
     const options = {
       keepAliveTimeout: KEEP_ALIVE_MS,
       requestTimeout: 0,
@@ -71,7 +74,10 @@ export class DrainingServer {
     if (this.#isDraining && this.#open.size === 0) this.#onDrained();
   }
 
-  /** node:http leaves the connection of such a request alone. It may be answered all the same, as the last one. */
+  /**
+   * node:http leaves the connection of such a request alone. It may be answered all the same, as the last
+   * one.
+   */
   #respondOn(socket: Socket, incoming: IncomingMessage): ServerResponse {
     const response = new ServerResponse(incoming);
     response.shouldKeepAlive = false;
@@ -96,7 +102,10 @@ export class DrainingServer {
     });
   }
 
-  /** A caller that leaves within its body is a parse error too; the connection stays until its handlers are done. */
+  /**
+   * A caller that leaves within its body is a parse error too; the connection stays until its handlers are
+   * done.
+   */
   #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
     const isIdle = (this.#open.get(socket)?.length ?? 0) === 0;
     if (socket.readableEnded && !isIdle) return;

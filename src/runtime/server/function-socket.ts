@@ -1,4 +1,7 @@
-/** The WebSocket that a function gets: the interface of the standard (https://websockets.spec.whatwg.org), over one of the package `ws`. */
+/**
+ * The WebSocket that a function gets: the interface of the standard (https://websockets.spec.whatwg.org),
+ * over one of the package `ws`.
+ */
 import type { WebSocket } from 'ws';
 
 type BinaryType = 'blob' | 'arraybuffer';

@@ -10,8 +10,9 @@ const NONE = -1;
 type ListenStep = (path: string, port: number, addressType: number, backlog: number) => void;
 
 /**
- * `server.listen` loads node:cluster with a dozen modules, which is a twentieth of a small function's start, and then calls `_listen2`.
- * That method is private, but Node keeps its name for packages that wrap it (lib/net.js). It leaves `server.address()` empty.
+ * `server.listen` loads node:cluster with a dozen modules, which is a twentieth of a small function's start,
+ * and then calls `_listen2`. That method is private, but Node keeps its name for packages that wrap it
+ * (lib/net.js). It leaves `server.address()` empty.
  * @param isVisible the function can reach the server
  */
 export function listenOn(server: Server, address: StartModule['listen'], isVisible: boolean): void {

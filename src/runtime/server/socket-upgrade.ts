@@ -1,4 +1,7 @@
-/** Requests to a function for a WebSocket. Loaded with the first of them, so that sandboxes boot without the package. */
+/**
+ * Requests to a function for a WebSocket. Loaded with the first of them, so that sandboxes boot without the
+ * package.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { limits } from '../../lib/limits.ts';

@@ -1,6 +1,7 @@
 /**
- * Builds one tree from parts, several at a time. A part comes from another tree that has it unchanged, or else from a replica.
- * A download is unpacked before it is verified. So after a failed one, the build goes on in a new tree, and takes only verified parts there.
+ * Builds one tree from parts, several at a time. A part comes from another tree that has it unchanged, or
+ * else from a replica. A download is unpacked before it is verified. So after a failed one, the build goes on
+ * in a new tree, and takes only verified parts there.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';

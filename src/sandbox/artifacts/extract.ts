@@ -1,6 +1,7 @@
 /**
- * Unpacks a gzip tar as it streams in. tar's own `Unpack` checks every directory above every file for links, which takes most of its time.
- * Here the directory is new and links are made last, so nothing can be written through one.
+ * Unpacks a gzip tar as it streams in. tar's own `Unpack` checks every directory above every file for links,
+ * which takes most of its time. Here the directory is new and links are made last, so nothing can be written
+ * through one.
  */
 import { link, rm, symlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
@@ -19,7 +20,10 @@ const ANY_MODE = 0o777;
 const MAX_DEPTH = 1_024;
 const FILE_TYPES = new Set(['File', 'OldFile', 'ContiguousFile']);
 const DIRECTORY_TYPES = new Set(['Directory', 'GNUDumpDir']);
-/** tar's parser skips a sparse file of the GNU format, and takes one of the pax format for an ordinary file with other content. */
+/**
+ * tar's parser skips a sparse file of the GNU format, and takes one of the pax format for an ordinary file
+ * with other content.
+ */
 const SPARSE_RECORD = /^\d+ GNU\.sparse\./m;
 
 export interface UnpackedLimits {
@@ -181,8 +185,8 @@ function inside(root: string, name: string): string {
 type Links = Readonly<Record<'hard' | 'symbolic', Map<string, string>>>;
 
 /**
- * A symbolic link may point anywhere (a Python venv's do), so these come after everything else. Their directories exist by then, so none of
- * them can take the place of another one's directory.
+ * A symbolic link may point anywhere (a Python venv's do), so these come after everything else. Their
+ * directories exist by then, so none of them can take the place of another one's directory.
  */
 async function makeLinks({ hard, symbolic }: Links): Promise<void> {
   for (const [path, target] of hard) await replace(path, () => link(target, path));

@@ -1,6 +1,6 @@
 /**
- * Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a trial.
- * While no start waits, it slows the work down instead, and through the connection also the replica's.
+ * Reports the progress of one artifact to all starts that wait for it. Each report extends the deadline of a
+ * trial. While no start waits, it slows the work down instead, and through the connection also the replica's.
  */
 import { systemClock } from '../../os/clock.ts';
 import { sleep } from '../../lib/waiting.ts';
@@ -8,7 +8,10 @@ import type { WantedArtifact, WantedCode } from '../../ports/unpacked-artifacts.
 
 const EVERY_MS = 2_000;
 const MIB = 1_048_576;
-/** In the background, work and rest alternate. A low priority would not do: a start that joins could not raise it again without root. */
+/**
+ * In the background, work and rest alternate. A low priority would not do: a start that joins could not raise
+ * it again without root.
+ */
 const WORK_MS = 10;
 const REST_MS = 40;
 

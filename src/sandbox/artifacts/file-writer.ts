@@ -10,7 +10,9 @@ const PARALLEL = isMainThread ? 16 : 1;
 /** Without the set-user-ID, set-group-ID and sticky bits. */
 const PERMISSIONS = 0o777;
 
-/** For a small file, the thread pool costs more than the system calls. Only the main thread must not block. */
+/**
+ * For a small file, the thread pool costs more than the system calls. Only the main thread must not block.
+ */
 function either<Words extends unknown[], Result>(
   pooled: (...words: Words) => Promise<Result>,
   blocking: NoInfer<(...words: Words) => Result>,

@@ -1,6 +1,7 @@
 /**
- * Stores the files of packages and interpreters once for all revisions, as lower layers of their jails' overlays. A layer has the files of
- * several parts, and never changes. An artifact uses a layer only if it has all those parts.
+ * Stores the files of packages and interpreters once for all revisions, as lower layers of their jails'
+ * overlays. A layer has the files of several parts, and never changes. An artifact uses a layer only if it
+ * has all those parts.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
@@ -14,7 +15,10 @@ import type { PartIndex } from './part-index.ts';
 import { runJob } from './part-threads.ts';
 import { removeTree } from './remove-tree.ts';
 
-/** A jail looks for a file in each layer. Of more layers, only the largest stay, so that the following trees need no copy. */
+/**
+ * A jail looks for a file in each layer. Of more layers, only the largest stay, so that the following trees
+ * need no copy.
+ */
 const MAX_REUSED = 8;
 const LARGEST_REUSED = 3;
 
@@ -61,7 +65,10 @@ export class PackageLayers {
     return new Map([...found].filter(([, { root }]) => reused.includes(root)));
   }
 
-  /** Moves a new tree's packages into layers. Fetched parts get their own, so that the next change of the same package copies no other. */
+  /**
+   * Moves a new tree's packages into layers. Fetched parts get their own, so that the next change of the same
+   * package copies no other.
+   */
   async takeFrom(artifact: Digest, tree: AssembledTree): Promise<AssembledTree> {
     const parts = new Map(tree.parts);
     const fetched = join(this.#directory, randomUUID());

@@ -1,4 +1,7 @@
-/** One attempt to download a part from one replica. Its content is unpacked as it arrives, and verified at its end. */
+/**
+ * One attempt to download a part from one replica. Its content is unpacked as it arrives, and verified at its
+ * end.
+ */
 import { createHash } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';
 import type { Digest } from '../../lib/ids.ts';

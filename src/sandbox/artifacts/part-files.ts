@@ -1,4 +1,7 @@
-/** Puts the files of one part into a tree that other parts are filling too. The calls block, so a thread runs them (part-threads.ts). */
+/**
+ * Puts the files of one part into a tree that other parts are filling too. The calls block, so a thread runs
+ * them (part-threads.ts).
+ */
 import * as fs from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
@@ -39,7 +42,10 @@ export interface Tree {
 
 export const fileBytesOf = ({ bytes, files }: Listing): number => diskBytes(bytes, files.length);
 
-/** A program would see the number of a file's links, but only baton's own code reads the files of an adapter, such as a static site. */
+/**
+ * A program would see the number of a file's links, but only baton's own code reads the files of an adapter,
+ * such as a static site.
+ */
 const isLinkedInArtifact = (name: string): boolean => name.startsWith(`${ADAPTER_DIRECTORY}/`);
 
 /** Packaging gives packages and interpreters parts of their own (packaging/artifact/split.ts). */
@@ -58,7 +64,10 @@ export function linkedBytesOf({ files }: Listing): number {
   );
 }
 
-/** No program can set the time of the last change (ctime). A read-only tree needs neither it nor the inode, which a move to another disk changes. */
+/**
+ * No program can set the time of the last change (ctime). A read-only tree needs neither it nor the inode,
+ * which a move to another disk changes.
+ */
 function fingerprint(path: string, { isReadOnly }: Tree): string {
   const { ino, size, mode, mtimeMs, ctimeMs } = fs.lstatSync(path);
   return isReadOnly ? `- ${size} ${mode} ${mtimeMs}` : `${ino} ${size} ${mode} ${mtimeMs} ${ctimeMs}`;
@@ -149,7 +158,10 @@ export function checkPart(listing: Listing, tree: Tree): Listing {
   return listing;
 }
 
-/** A failing disk changes no fingerprint. @throws if a file of the part has other content, or cannot be read */
+/**
+ * A failing disk changes no fingerprint.
+ * @throws if a file of the part has other content, or cannot be read
+ */
 export async function verifyPart(listing: Listing, { root }: Tree): Promise<Listing> {
   const buffer = Buffer.allocUnsafe(READ_BYTES);
   for (const [i, [name]] of listing.files.entries()) {
@@ -174,7 +186,10 @@ function checksumOf(path: string, buffer: Buffer): number {
   }
 }
 
-/** Moves a part's files out of the tree at `from`. Its directories stay there, and an overlay shows their modes and owners. */
+/**
+ * Moves a part's files out of the tree at `from`. Its directories stay there, and an overlay shows their
+ * modes and owners.
+ */
 export function movePart(from: string, listing: Listing, { root }: Tree): Listing {
   for (const [name] of listing.directories) fs.mkdirSync(`${root}/${name}`, { recursive: true });
   for (const [name] of [...listing.files, ...listing.hardLinks])

@@ -1,4 +1,7 @@
-/** Records which parts a worker's trees have. Each artifact has a directory here, with a summary and one listing for each part. */
+/**
+ * Records which parts a worker's trees have. Each artifact has a directory here, with a summary and one
+ * listing for each part.
+ */
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
@@ -65,13 +68,17 @@ export class PartIndex {
   readonly #summary: string;
   /** Complete trees, by artifact; the newest last. */
   readonly #trees = new Map<Digest, IndexedTree>();
-  /** Parts that were found damaged. Their other copies may come from the damaged one, so each is verified before it is reused. */
+  /**
+   * Parts that were found damaged. Their other copies may come from the damaged one, so each is verified
+   * before it is reused.
+   */
   readonly #doubted = new Set<Digest>();
 
   constructor(directory: string, isReadOnly: boolean) {
     this.#directory = directory;
     this.#isReadOnly = isReadOnly;
-    // Until release 0.7, read-only trees had hard links instead of layers. With two names, no release adopts a tree of the other form.
+    // Until release 0.7, read-only trees had hard links instead of layers. With two names, no release adopts
+    // a tree of the other form.
     this.#summary = isReadOnly ? 'layered.json' : 'summary.json';
   }
 
@@ -110,7 +117,8 @@ export class PartIndex {
 
   /**
    * For a synced tree of an earlier process.
-   * @returns false: do not use the tree. It may share files with others, and this worker may have lost its jails
+   * @returns false: do not use the tree. It may share files with others, and this worker may have lost its
+   *   jails
    */
   adopt(artifact: Digest, root: string): boolean {
     const directory = join(this.#directory, artifact);

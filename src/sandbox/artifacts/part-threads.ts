@@ -1,4 +1,7 @@
-/** Threads that unpack parts, so that the worker's main thread and its thread pool stay free for other starts. They end when idle. */
+/**
+ * Threads that unpack parts, so that the worker's main thread and its thread pool stay free for other starts.
+ * They end when idle.
+ */
 import { on } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { MessageChannel, type Worker } from 'node:worker_threads';

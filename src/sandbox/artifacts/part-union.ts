@@ -1,4 +1,7 @@
-/** The entries of all parts of a tree together: parts may have only directories in common, and the limits apply to their sum. */
+/**
+ * The entries of all parts of a tree together: parts may have only directories in common, and the limits
+ * apply to their sum.
+ */
 import { chmod, lchown, stat, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
@@ -23,12 +26,18 @@ export class PartUnion {
     return this.#directories.size;
   }
 
-  /** The limits for a further part, which may repeat the directories. Parts that are unpacked at the same time each get all of it. */
+  /**
+   * The limits for a further part, which may repeat the directories. Parts that are unpacked at the same time
+   * each get all of it.
+   */
   get remaining(): UnpackedLimits {
     return { bytes: this.#limits.bytes - this.#bytes, files: this.#limits.files - this.#others.size };
   }
 
-  /** A listing has all directories above its entries, so a path through another part's link is an overlap too. @throws BatonError */
+  /**
+   * A listing has all directories above its entries, so a path through another part's link is an overlap too.
+   * @throws BatonError
+   */
   add({ directories, files, hardLinks, symbolicLinks, bytes }: Listing): void {
     for (const [path, mode] of directories) {
       if (this.#others.has(path)) throw overlap(path);

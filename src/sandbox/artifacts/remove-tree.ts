@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 
 /** Also removes read-only directories, which Go's module cache has. */
 export async function removeTree(directory: string): Promise<void> {
-  // Node's rm fills the thread pool with a call for each file, and starts would wait behind them. It removes only what rm(1) leaves.
+  // Node's rm fills the thread pool with a call for each file, and starts would wait behind them. It removes
+  // only what rm(1) leaves.
   await promisify(execFile)('/bin/rm', ['-rf', '--', directory]).catch(() => undefined);
   const options = { recursive: true, force: true, maxRetries: 3 } as const;
   try {

@@ -1,4 +1,7 @@
-/** The archives of a worker's small artifacts. They stay beside their trees, so a fresh tree needs no download. */
+/**
+ * The archives of a worker's small artifacts. They stay beside their trees, so a fresh tree needs no
+ * download.
+ */
 import { mkdtemp, readFile, rename } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';

@@ -1,6 +1,7 @@
 /**
- * Marks the directory of an unpacked artifact once its content is on the disk. The mark is the directory's sticky bit: a file in the
- * directory would be visible to the function, and one beside it could outlive the directory and vouch for its successor.
+ * Marks the directory of an unpacked artifact once its content is on the disk. The mark is the directory's
+ * sticky bit: a file in the directory would be visible to the function, and one beside it could outlive the
+ * directory and vouch for its successor.
  */
 import { chmodSync, type Stats } from 'node:fs';
 import { open } from 'node:fs/promises';

@@ -1,4 +1,7 @@
-/** One fork of a template: its process, which is not a child of the worker, and its place, which is a cgroup and a root directory in the template's jail. */
+/**
+ * One fork of a template: its process, which is not a child of the worker, and its place, which is a cgroup
+ * and a root directory in the template's jail.
+ */
 import { EventEmitter } from 'node:events';
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -109,7 +112,8 @@ export class Clone extends EventEmitter implements SandboxProcess, Enclosure {
   }
 
   usedMiB(): number {
-    // The end of the pipe is not seen behind output that the worker has stopped reading, or while another process holds it.
+    // The end of the pipe is not seen behind output that the worker has stopped reading, or while another
+    // process holds it.
     const [state = ''] = this.#stat();
     if (state === '' || state === 'Z') setImmediate(() => this.#onExit());
     return this.#parts.group.usedMiB();

@@ -1,4 +1,7 @@
-/** Why a function cannot be cloned: by its specification, or by the state of its loaded process, which is read from /proc. */
+/**
+ * Why a function cannot be cloned: by its specification, or by the state of its loaded process, which is read
+ * from /proc.
+ */
 import { constants, readdirSync, readlinkSync, statSync } from 'node:fs';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { Loaded, Reopened } from '../../runtime/protocol-clones.ts';
@@ -62,7 +65,8 @@ export function jailedProcesses(pids: readonly number[]): readonly JailedProcess
 }
 
 /**
- * Clones would share a template's connections and shared memory, and lack its threads and its other processes.
+ * Clones would share a template's connections and shared memory, and lack its threads and its other
+ * processes.
  * @param all the processes of its jail
  * @returns the obstacle, or the descriptors that each clone must open again
  */

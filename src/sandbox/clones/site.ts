@@ -5,11 +5,17 @@ import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import type { BeginClone } from '../../runtime/protocol-clones.ts';
 
 export interface CloneSite {
-  /** The processes in the jail's own cgroup: the template, the shells around it, and clones that were just forked. */
+  /**
+   * The processes in the jail's own cgroup: the template, the shells around it, and clones that were just
+   * forked.
+   */
   members(): readonly number[];
   /** Called once. @param template its pid, as the worker sees it */
   openRoots(template: number): Promise<CloneRoots>;
-  /** Raises the template's memory limit for the page tables and the old pages of this many clones, which stay charged to it. */
+  /**
+   * Raises the template's memory limit for the page tables and the old pages of this many clones, which stay
+   * charged to it.
+   */
   makeRoomFor(clones: number): void;
   /** @param number counts the clones of this jail */
   makeGroup(number: number): CloneGroup;
@@ -17,7 +23,9 @@ export interface CloneSite {
   takeAddress(number: number): Promise<CloneAddress>;
 }
 
-/** Each clone has a root directory with its own scratch space, over the files that its template has written. */
+/**
+ * Each clone has a root directory with its own scratch space, over the files that its template has written.
+ */
 export interface CloneRoots {
   /** @returns its path in the jail */
   make(number: number): Promise<string>;

@@ -1,4 +1,7 @@
-/** The command of a template: the shim, or the function's own command with a Python module that takes over when its server would listen. */
+/**
+ * The command of a template: the shim, or the function's own command with a Python module that takes over
+ * when its server would listen.
+ */
 import { koffiFile } from '../../os/koffi.ts';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';
 import { NODE_FLAGS } from '../../runtime/protocol-clones.ts';
@@ -8,7 +11,10 @@ import { freshShimOf, moduleOf, programOf } from '../process/commands/program-co
 import { withPythonModules } from '../process/commands/python-command.ts';
 import { SHIM, shimArgv } from '../process/javascript/stem-cells.ts';
 
-/** A jail ends with its command. This shell outlives the template, so that its clones do, and ends with the channel. */
+/**
+ * A jail ends with its command. This shell outlives the template, so that its clones do, and ends with the
+ * channel.
+ */
 const OUTLIVING = [
   '/bin/sh',
   '-c',

@@ -86,7 +86,10 @@ export class Template {
     return this.#place?.usedMiB?.() ?? 0;
   }
 
-  /** On a full host, the kernel then kills other sandboxes first: its end would end its clones, and it cannot leak. */
+  /**
+   * On a full host, the kernel then kills other sandboxes first: its end would end its clones, and it cannot
+   * leak.
+   */
   protect(usableMiB: number): void {
     this.#place?.oomKiller?.setScore(shielded(KILLED_LAST, this.usedMiB() / usableMiB));
   }
@@ -187,7 +190,8 @@ export class Template {
     this.pid = own.pid;
     if (this.#request.secrets) this.#place?.eraseVariables?.();
     this.#roots = await this.#site?.openRoots(own.pid);
-    // A failure here is remembered, unlike that of a fork. The kernel stacks at most two overlays, and a clone's is the second.
+    // A failure here is remembered, unlike that of a fork. The kernel stacks at most two overlays, and a
+    // clone's is the second.
     await this.#roots?.make(0).catch((error: unknown) => {
       this.end(
         `its clones cannot have their own files, as when the worker's directory is on an overlay: ${explain(error)}`,
@@ -196,7 +200,10 @@ export class Template {
     await this.#roots?.remove(0);
   }
 
-  /** @returns a clone that waits for its first command @throws if this fork has failed; the template has ended then */
+  /**
+   * @returns a clone that waits for its first command
+   * @throws if this fork has failed; the template has ended then
+   */
   async fork(): Promise<Clone> {
     const site = this.#site;
     const roots = this.#roots;

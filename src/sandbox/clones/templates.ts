@@ -1,4 +1,7 @@
-/** A worker's templates by revision, and the reasons why other revisions are booted instead. The worker's core decides when a template ends. */
+/**
+ * A worker's templates by revision, and the reasons why other revisions are booted instead. The worker's core
+ * decides when a template ends.
+ */
 import { createHash } from 'node:crypto';
 import { canonicalSpec } from '../../core/model/canonical.ts';
 import { explain } from '../../lib/errors.ts';
@@ -178,7 +181,10 @@ export class Templates {
   }
 }
 
-/** All that a template was started with. It is a hash, because that includes secrets. A trial does not know its function's uid yet. */
+/**
+ * All that a template was started with. It is a hash, because that includes secrets. A trial does not know
+ * its function's uid yet.
+ */
 function keyOf({
   name,
   number,

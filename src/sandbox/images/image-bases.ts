@@ -1,8 +1,10 @@
 /**
- * Unpacks images that come in parts. The changes up to each large layer, and up to the last one, are kept as a base: a lower layer of the
- * overlays of all images that begin with those layers. An image's own root has only the directories that baton adds.
+ * Unpacks images that come in parts. The changes up to each large layer, and up to the last one, are kept as
+ * a base: a lower layer of the overlays of all images that begin with those layers. An image's own root has
+ * only the directories that baton adds.
  *
- *   IB1  an image uses a base only if its own parts have all those layers, so a layer's digest alone gives no access to it;
+ *   IB1  an image uses a base only if its own parts have all those layers, so a layer's digest alone gives no
+ *        access to it;
  *   IB2  a base stays while an image lists it. The sync of that image covers it.
  */
 import { createHash, randomUUID } from 'node:crypto';
@@ -100,7 +102,10 @@ export class ImageBases {
     return [...new Set([image, ...sharing])];
   }
 
-  /** As {@link release}, while sandboxes may still run in the images. @returns the directories to remove after them */
+  /**
+   * As {@link release}, while sandboxes may still run in the images.
+   * @returns the directories to remove after them
+   */
   abandon(images: readonly Digest[]): readonly string[] {
     for (const image of images) this.#records.delete(image);
     return this.#setAsideUnused();
@@ -132,7 +137,8 @@ export class ImageBases {
     const layout = new PartLayout(join(tool.cwd, LAYOUT), parts, Object.fromEntries(known), from);
     const image = await readImage(layout);
     const { layers } = image.manifest;
-    // The image must have all layers of a base itself, so that a layer's digest alone gives no access to it (IB1).
+    // The image must have all layers of a base itself, so that a layer's digest alone gives no access to it
+    // (IB1).
     layout.demand(layers.flatMap(storedPaths));
     const ids = baseIdsOf(layers);
     const { files } = layout;
@@ -223,7 +229,10 @@ function recordOf(image: string): ImageRecord | undefined {
 /** @param image its directory */
 export const hasBases = (image: string): boolean => (recordOf(image)?.bases.length ?? 0) > 0;
 
-/** Whether the notes beside its bases agree with its record. Further images are built from them. @param image its directory */
+/**
+ * Whether the notes beside its bases agree with its record. Further images are built from them.
+ * @param image its directory
+ */
 export function hasIntactBases(image: string): boolean {
   const bases = recordOf(image)?.bases ?? [];
   const at = (id: string, name: string): string => join(dirname(image), id, name);
@@ -240,7 +249,10 @@ export function hasIntactBases(image: string): boolean {
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-/** One for each layer, which stands for all layers up to it. IB1: it covers the pieces, which are checked only when they are joined. */
+/**
+ * One for each layer, which stands for all layers up to it. IB1: it covers the pieces, which are checked only
+ * when they are joined.
+ */
 function baseIdsOf(layers: readonly Descriptor[]): readonly string[] {
   let id = '';
   return layers.map(

@@ -1,4 +1,7 @@
-/** One checksum for all files of an unpacked image, or of a base. It is recorded in the background, and compared after a failed start. */
+/**
+ * One checksum for all files of an unpacked image, or of a base. It is recorded in the background, and
+ * compared after a failed start.
+ */
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

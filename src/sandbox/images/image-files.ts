@@ -1,4 +1,7 @@
-/** Reads small files of an image that strangers built, and makes directories in it: no link leads out of it, and no pipe or device is opened. */
+/**
+ * Reads small files of an image that strangers built, and makes directories in it: no link leads out of it,
+ * and no pipe or device is opened.
+ */
 import { chmodSync, chownSync, lstatSync, mkdirSync, readFileSync, readlinkSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
 import { attributeOf } from '../jail/kernel/attributes.ts';
@@ -22,7 +25,9 @@ export function readImageFile(rootfs: string, path: string): string {
   return readFileSync(place, 'utf8');
 }
 
-/** @returns an absolute path in the image, whose end may not exist; undefined: a loop, or a file on the way */
+/**
+ * @returns an absolute path in the image, whose end may not exist; undefined: a loop, or a file on the way
+ */
 export function pathWithoutLinks(rootfs: string, path: string): string | undefined {
   const parts = resolved(rootfs, path);
   return parts && join('/', ...parts.map(({ name }) => name));
@@ -80,7 +85,8 @@ function lookUp(parents: readonly string[], name: string): Found {
 
 /**
  * Follows links as the kernel does for a process whose root is `rootfs`.
- * @returns the parts of a path without links, of which the last may not exist; undefined: a loop, or a file on the way
+ * @returns the parts of a path without links, of which the last may not exist; undefined: a loop, or a file
+ *   on the way
  */
 function resolved(rootfs: string, path: string): readonly Found[] | undefined {
   const layers = layersOf(rootfs);

@@ -1,4 +1,7 @@
-/** What runs in an unpacked image, from its configuration (https://github.com/opencontainers/image-spec/blob/main/config.md). */
+/**
+ * What runs in an unpacked image, from its configuration
+ * (https://github.com/opencontainers/image-spec/blob/main/config.md).
+ */
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -49,7 +52,10 @@ const pointer = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
 /** Docker's, for images that name none. */
 const PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Writes down what the image's configuration says, and makes its volumes and /tmp. @param layout the OCI layout that `directory` was unpacked from */
+/**
+ * Writes down what the image's configuration says, and makes its volumes and /tmp.
+ * @param layout the OCI layout that `directory` was unpacked from
+ */
 export function recordProgram(directory: string, layout: string): void {
   const read = (path: string): unknown => JSON.parse(readImageFile(layout, path));
   const blob = ({ digest }: z.infer<typeof pointer>): unknown => read(`blobs/${digest.replace(':', '/')}`);
@@ -91,7 +97,8 @@ function programOf(rootfs: string, { config }: z.infer<typeof imageConfig>): Ima
 
 /**
  * @param directory what the image store returned; the image's root is `rootfs` in it
- * @param spec an empty `command` stands for the image's Entrypoint and Cmd; `args` follow the command or the Entrypoint, instead of the Cmd
+ * @param spec an empty `command` stands for the image's Entrypoint and Cmd; `args` follow the command or the
+ *   Entrypoint, instead of the Cmd
  * @throws BatonError `trial-failed` if neither has a command; as {@link imageUser}
  */
 export function imageProgram(
@@ -120,7 +127,10 @@ function namesProgram(command: readonly string[]): boolean {
   return command[0]?.startsWith('-') === false;
 }
 
-/** For the error of a failed start: `docker run IMAGE WORDS` keeps the Entrypoint, and people expect the same. Empty: it was kept. */
+/**
+ * For the error of a failed start: `docker run IMAGE WORDS` keeps the Entrypoint, and people expect the same.
+ * Empty: it was kept.
+ */
 export function replacedEntrypoint(directory: string, command: readonly string[]): string {
   if (!namesProgram(command) || !existsSync(join(directory, ENTRYPOINT))) return '';
   const entrypoint = readEntrypoint(directory);

@@ -1,7 +1,8 @@
 /**
  * A worker's unpacked images: pulled once however many starts ask.
  *
- *   IM1  a directory under a digest is complete, and never changes once a sandbox has it: sandboxes write elsewhere;
+ *   IM1  a directory under a digest is complete, and never changes once a sandbox has it: sandboxes write
+ *        elsewhere;
  *   IM2  an image that a sandbox runs in, or waits for, is not removed;
  *   IM3  an image is synced in the background, and a restart keeps it only if that has finished;
  *   IM4  an uploaded image is never taken for one in a registry, whose digest any token may name.
@@ -33,11 +34,15 @@ import {
 } from './pull.ts';
 import { diskUsage, outputOf } from './tools.ts';
 
-/** Beside the image: its size on the disk. IM3: under a digest, this file exists only after the sync, in earlier releases too. */
+/**
+ * Beside the image: its size on the disk. IM3: under a digest, this file exists only after the sync, in
+ * earlier releases too.
+ */
 const SIZE = 'bytes';
 /**
- * Replaces that file for an image with bases. Their extended attributes hide removed files, so after a copy without attributes the image is
- * unpacked again. So is one of release 0.7 or earlier, which has hard links to its bases.
+ * Replaces that file for an image with bases. Their extended attributes hide removed files, so after a copy
+ * without attributes the image is unpacked again. So is one of release 0.7 or earlier, which has hard links
+ * to its bases.
  */
 const SIZE_ATTRIBUTE = 'trusted.baton.bytes';
 /** IM4: an empty file beside the image. */
@@ -142,7 +147,10 @@ export class ImageStore {
       this.#count(digest, -1);
   }
 
-  /** Reads all files of the image. If one is damaged, the next start pulls it again, and so do those of images with the same bases. */
+  /**
+   * Reads all files of the image. If one is damaged, the next start pulls it again, and so do those of images
+   * with the same bases.
+   */
   async findDamage(digest: Digest): Promise<string | undefined> {
     if (!this.#has(digest)) return undefined;
     this.#count(digest, 1);

@@ -1,6 +1,6 @@
 /**
- * The user that an image runs as: `user`, `uid`, `user:group` … Names are those of the image's own /etc/passwd and /etc/group
- * (https://github.com/opencontainers/image-spec/blob/main/config.md, "User").
+ * The user that an image runs as: `user`, `uid`, `user:group` … Names are those of the image's own
+ * /etc/passwd and /etc/group (https://github.com/opencontainers/image-spec/blob/main/config.md, "User").
  */
 import { BatonError } from '../../lib/errors.ts';
 import { JAIL_USERS } from '../jail/jail-users.ts';

@@ -1,4 +1,7 @@
-/** Lets a tool write to an image's root through an overlay, so that the root gets only the differences from the layers below it. */
+/**
+ * Lets a tool write to an image's root through an overlay, so that the root gets only the differences from
+ * the layers below it.
+ */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setAttribute } from '../jail/kernel/attributes.ts';
@@ -6,8 +9,9 @@ import { ROOTFS } from '../layers.ts';
 import { runTool, type ToolOptions } from './tools.ts';
 
 /**
- * The upper directory becomes a lower one, so it must not refer to other layers. Without `volatile`, the end of the mount would wait for a
- * sync of the whole file system (https://docs.kernel.org/filesystems/overlayfs.html#volatile-mount).
+ * The upper directory becomes a lower one, so it must not refer to other layers. Without `volatile`, the end
+ * of the mount would wait for a sync of the whole file system
+ * (https://docs.kernel.org/filesystems/overlayfs.html#volatile-mount).
  */
 const OPTIONS = `upperdir=${ROOTFS},workdir=work,index=off,metacopy=off,redirect_dir=off,volatile`;
 /** From util-linux 2.39 on, mount otherwise uses fsconfig(2), which limits an option to 256 bytes. */
@@ -31,7 +35,10 @@ export async function runAbove(
   return result;
 }
 
-/** NFS and the root of a container, for example, cannot be an overlay's upper directory. @param lower any directory in `tool.cwd` */
+/**
+ * NFS and the root of a container, for example, cannot be an overlay's upper directory.
+ * @param lower any directory in `tool.cwd`
+ */
 export async function supportsOverlay(lower: string, tool: ToolOptions): Promise<boolean> {
   const root = join(tool.cwd, ROOTFS);
   const isSupported =

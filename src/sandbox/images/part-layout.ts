@@ -1,4 +1,7 @@
-/** The OCI layout of an image that replicas keep in parts. A part whose files are known is fetched only when one of them is needed. */
+/**
+ * The OCI layout of an image that replicas keep in parts. A part whose files are known is fetched only when
+ * one of them is needed.
+ */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';

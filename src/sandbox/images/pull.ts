@@ -61,8 +61,8 @@ export async function pullImage(
 }
 
 /**
- * The flag replaces the file that skopeo would read. So for a repository without a login in this file, it is given
- * only after a refusal: the file may have the login of a mirror, or be damaged.
+ * The flag replaces the file that skopeo would read. So for a repository without a login in this file, it is
+ * given only after a refusal: the file may have the login of a mirror, or be damaged.
  */
 async function withLogins(
   copy: (login: readonly string[]) => ReturnType<typeof runTool>,
@@ -130,7 +130,10 @@ async function unpackLayout(
 /** The highest number of a user that Linux has. */
 const LAST_USER = 4_294_967_294;
 
-/** Users of the image become those of jails. Files of users above their range are nobody's in a jail. @param below as for {@link runAbove} */
+/**
+ * Users of the image become those of jails. Files of users above their range are nobody's in a jail.
+ * @param below as for {@link runAbove}
+ */
 export async function applyLayers(options: ToolOptions, below: readonly string[] = []): Promise<void> {
   const { first } = JAIL_USERS;
   const map = `0:${first}:${LAST_USER - first}`;
@@ -155,7 +158,10 @@ export async function completeImage(options: ToolOptions): Promise<void> {
   await rm(join(cwd, LAYOUT), { recursive: true });
 }
 
-/** A layer need not list the parents of its files. umoci creates those as the host's root, so that root in a jail could not write there. */
+/**
+ * A layer need not list the parents of its files. umoci creates those as the host's root, so that root in a
+ * jail could not write there.
+ */
 export async function ownImpliedDirectories(options: ToolOptions): Promise<void> {
   const { first } = JAIL_USERS;
   const each = (...command: readonly string[]): readonly string[] => ['-exec', ...command, '{}', '+'];

@@ -14,7 +14,10 @@ export interface ToolOptions {
   readonly isBackground?: () => boolean;
 }
 
-/** @returns whether it ended well, and what it wrote. @throws BatonError `unavailable` where it is not installed */
+/**
+ * @returns whether it ended well, and what it wrote.
+ * @throws BatonError `unavailable` where it is not installed
+ */
 export function runTool(
   program: string,
   words: readonly string[],

@@ -1,4 +1,7 @@
-/** The configuration of one jail, for an OCI runtime (https://github.com/opencontainers/runtime-spec/blob/main/config.md). */
+/**
+ * The configuration of one jail, for an OCI runtime
+ * (https://github.com/opencontainers/runtime-spec/blob/main/config.md).
+ */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { TerminalSize } from '../../core/model/task.ts';
@@ -25,25 +28,35 @@ export interface VolumeBind {
 
 export interface Surroundings {
   readonly root: string;
-  /** The root is the sandbox's own, an image: it is writable, and its set-user-ID files and file capabilities apply. */
+  /**
+   * The root is the sandbox's own, an image: it is writable, and its set-user-ID files and file capabilities
+   * apply.
+   */
   readonly isRootWritable: boolean;
   /** Directories of the host by their place inside. What is mounted on them later appears inside, too. */
   readonly shared: Readonly<Record<string, string>>;
   readonly volumes?: readonly VolumeBind[] | undefined;
   /** A sysfs. The runtime cannot mount one, because the jail's user namespace does not own the network. */
   readonly sys?: string;
-  /** A file that replaces the address of `eth0` there. crun 1.8 would drop a mount that is already below `sys`. */
+  /**
+   * A file that replaces the address of `eth0` there. crun 1.8 would drop a mount that is already below
+   * `sys`.
+   */
   readonly mac?: string;
   readonly network: string;
   readonly cgroup: string;
-  /** Debian's runsc does not start in a user namespace. Its own kernel keeps the users, under the numbers that the host has. */
+  /**
+   * Debian's runsc does not start in a user namespace. Its own kernel keeps the users, under the numbers that
+   * the host has.
+   */
   readonly isGvisor: boolean;
 }
 
 /**
- * Docker's defaults (moby, oci/defaults.go). They apply only to what the jail's user namespace owns (user_namespaces(7)). The network
- * namespace and the host's files belong to the host, so root in a jail can open no raw socket, create no device and read no private file.
- * NET_RAW and MKNOD are listed because the kernel refuses to execute a file that has a capability outside the bounding set.
+ * Docker's defaults (moby, oci/defaults.go). They apply only to what the jail's user namespace owns
+ * (user_namespaces(7)). The network namespace and the host's files belong to the host, so root in a jail can
+ * open no raw socket, create no device and read no private file. NET_RAW and MKNOD are listed because the
+ * kernel refuses to execute a file that has a capability outside the bounding set.
  */
 const CAPABILITIES = `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE NET_RAW
   SETFCAP SETGID SETPCAP SETUID SYS_CHROOT`

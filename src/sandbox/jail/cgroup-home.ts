@@ -1,4 +1,7 @@
-/** Where a worker makes the cgroups of its jails: below its own, so that the limits of its service or container hold for them too. */
+/**
+ * Where a worker makes the cgroups of its jails: below its own, so that the limits of its service or
+ * container hold for them too.
+ */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { textOf } from '../../os/kernel-files.ts';
@@ -18,8 +21,9 @@ export function hierarchies(): readonly string[] {
 const isUnifiedMounted = (): boolean => existsSync(join(CGROUPS, 'cgroup.controllers'));
 
 /**
- * Commands for the keeper. In version 1 the worker's path differs between hierarchies, and a bundle has only one: so each is mounted with the
- * worker's cgroup as its root (cgroup_namespaces(7)). So is version 2 where `ip netns exec` has left none.
+ * Commands for the keeper. In version 1 the worker's path differs between hierarchies, and a bundle has only
+ * one: so each is mounted with the worker's cgroup as its root (cgroup_namespaces(7)). So is version 2 where
+ * `ip netns exec` has left none.
  */
 export function mountCgroups(): string {
   if (isUnifiedMounted()) return 'true';
@@ -33,8 +37,8 @@ mount -t tmpfs -o mode=755 baton ${CGROUPS} && unshare --cgroup sh -c 'cd ${CGRO
 }
 
 /**
- * The path among the keeper's mounts. A cgroup of version 2 that has other programs and no limit, as that of a login, is left alone: jails go
- * beside it. Call it before starting processes.
+ * The path among the keeper's mounts. A cgroup of version 2 that has other programs and no limit, as that of
+ * a login, is left alone: jails go beside it. Call it before starting processes.
  */
 export function findHome(): string {
   if (!isUnifiedMounted()) return '/';
@@ -47,8 +51,8 @@ export function findHome(): string {
 }
 
 /**
- * Version 2: lets the children of a cgroup have limits. Except for the host's root, it may then have no process of its own
- * (https://docs.kernel.org/admin-guide/cgroup-v2.html#no-internal-process-constraint).
+ * Version 2: lets the children of a cgroup have limits. Except for the host's root, it may then have no
+ * process of its own (https://docs.kernel.org/admin-guide/cgroup-v2.html#no-internal-process-constraint).
  */
 export function delegate(folder: string): void {
   const available = textOf(join(folder, 'cgroup.controllers')).split(/\s/);

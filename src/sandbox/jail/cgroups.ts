@@ -1,10 +1,12 @@
 /**
- * The cgroups of a worker's jails. The limits are written here, because a stem cell runs before its function is known, and asking the runtime
- * to change them would cost each start a process. The worker checks a jail's memory once a second, so the kernel's limit is one eighth higher
- * than the function's. With cgroup v1, all jails together have the CPU weight of half a process for each core.
+ * The cgroups of a worker's jails. The limits are written here, because a stem cell runs before its function
+ * is known, and asking the runtime to change them would cost each start a process. The worker checks a jail's
+ * memory once a second, so the kernel's limit is one eighth higher than the function's. With cgroup v1, all
+ * jails together have the CPU weight of half a process for each core.
  *
- *   CG1  all jails together have less memory than the worker's own cgroup. So the kernel kills a sandbox first, and not the whole service or
- *        container, as it does where `memory.oom.group` is set (by the kubelet, since Kubernetes 1.28).
+ *   CG1  all jails together have less memory than the worker's own cgroup. So the kernel kills a sandbox
+ *        first, and not the whole service or container, as it does where `memory.oom.group` is set (by the
+ *        kubelet, since Kubernetes 1.28).
  */
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
@@ -30,8 +32,9 @@ const MIB = 1_048_576;
 /** With larger pages, a count of pages gives too few MiB. */
 const PAGE_BYTES = 4_096;
 /**
- * Version 1 weighs all jails together against each process beside them, which has 1,024. With more, a data plane of this host waits behind a
- * busy sandbox. With much less, sandboxes starve on a busy host, and dying ones hold their callers' requests.
+ * Version 1 weighs all jails together against each process beside them, which has 1,024. With more, a data
+ * plane of this host waits behind a busy sandbox. With much less, sandboxes starve on a busy host, and dying
+ * ones hold their callers' requests.
  */
 const SHARES_PER_CORE = 512;
 const MAX_WEIGHT = 10_000;
@@ -51,7 +54,10 @@ export class JailCgroups {
   /** The controllers of version 1. */
   readonly #mounted: readonly string[] = hierarchies().flatMap((names) => names.split(','));
   readonly #isUnified: boolean = this.#mounted.length === 0;
-  /** Those that each jail has a folder in. Version 1 counts CPU time in `cpuacct`, which may be mounted apart from `cpu`. */
+  /**
+   * Those that each jail has a folder in. Version 1 counts CPU time in `cpuacct`, which may be mounted apart
+   * from `cpu`.
+   */
   readonly #joined: readonly string[] = hierarchies().includes('cpuacct')
     ? [...CONTROLLERS, 'cpuacct']
     : CONTROLLERS;
@@ -119,7 +125,9 @@ export class JailCgroups {
     }, REVIEW_WEIGHTS_MS).unref();
   }
 
-  /** The CPU time of all its processes so far (https://docs.kernel.org/admin-guide/cgroup-v1/cpuacct.html). */
+  /**
+   * The CPU time of all its processes so far (https://docs.kernel.org/admin-guide/cgroup-v1/cpuacct.html).
+   */
   usedCpuMs(jail: string): number {
     if (!this.#isUnified) return Number(textOf(this.#file(jail, 'cpuacct.usage'))) / 1e6;
     return Number(/^usage_usec (\d+)/m.exec(textOf(this.#file(jail, 'cpu.stat')))?.[1] ?? 0) / 1e3;
@@ -141,8 +149,9 @@ export class JailCgroups {
   }
 
   /**
-   * What its processes have allocated or written to files. Cached files do not count, because the kernel takes their pages back
-   * (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files, and cgroup-v1/memory.html#stat-file).
+   * What its processes have allocated or written to files. Cached files do not count, because the kernel
+   * takes their pages back (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files, and
+   * cgroup-v1/memory.html#stat-file).
    * @returns infinity if the kernel has killed one of its processes for want of memory
    */
   usedMiB(jail: string): number {
@@ -160,15 +169,18 @@ export class JailCgroups {
     return Math.max(0, mappedBytes - sharedBytes) / MIB;
   }
 
-  /** The files that it has read again after the kernel had dropped them. Before Linux 5.9 the key has no suffix. */
+  /**
+   * The files that it has read again after the kernel had dropped them. Before Linux 5.9 the key has no
+   * suffix.
+   */
   rereadMiB(jail: string): number {
     const pages = /^workingset_refault(?:_file)? (\d+)$/m.exec(textOf(this.#file(jail, 'memory.stat')))?.[1];
     return (Number(pages ?? 0) * PAGE_BYTES) / MIB;
   }
 
   /**
-   * Its folders by their place in a container, where runtimes such as Java and Node read their limits. In version 1 Java reads none unless it
-   * finds cpuacct and cpuset too. The users inside cannot write there.
+   * Its folders by their place in a container, where runtimes such as Java and Node read their limits. In
+   * version 1 Java reads none unless it finds cpuacct and cpuset too. The users inside cannot write there.
    */
   share(jail: string): Readonly<Record<string, string>> {
     const names = this.#isUnified ? [''] : SHARED.filter((name) => this.#mounted.includes(name));

@@ -1,4 +1,7 @@
-/** The cgroups, root directories and addresses of a template's clones. Their cgroups are siblings of the jail's, because version 2 allows no process in a parent. */
+/**
+ * The cgroups, root directories and addresses of a template's clones. Their cgroups are siblings of the
+ * jail's, because version 2 allows no process in a parent.
+ */
 import { closeSync, openSync } from 'node:fs';
 import { rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * Freezes the processes of one jail (https://docs.kernel.org/admin-guide/cgroup-v2.html#core-interface-files, `cgroup.freeze`). With
- * cgroups of version 1 they get SIGSTOP instead: in that version's freezer they would survive SIGKILL.
+ * Freezes the processes of one jail (https://docs.kernel.org/admin-guide/cgroup-v2.html#core-interface-files,
+ * `cgroup.freeze`). With cgroups of version 1 they get SIGSTOP instead: in that version's freezer they would
+ * survive SIGKILL.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +24,8 @@ export class Freezer {
   }
 
   /**
-   * @param monitor the OCI runtime, which only waits. It gets no SIGSTOP, so that it still reports the jail's exit
+   * @param monitor the OCI runtime, which only waits. It gets no SIGSTOP, so that it still reports the jail's
+   *   exit
    * @throws if the processes cannot be frozen; some of them may be until {@link thaw}
    */
   freeze(monitor: number | undefined): void {

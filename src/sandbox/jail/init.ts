@@ -1,10 +1,14 @@
-/** baton's own first process of a jail. It outlives the shell of `migrate && serve`, so that the server has its grace period. */
+/**
+ * baton's own first process of a jail. It outlives the shell of `migrate && serve`, so that the server has
+ * its grace period.
+ */
 
 /**
- * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its command; under most programs
- * they would stay zombies, until no process could start. It does not write how the command ended. If the command ends after SIGTERM, it
- * waits for the rest of its session, in which `timeout` and some servers have their own process group. Ctrl-C at a terminal is for the
- * command alone. The fields after the name are state, parent, group and session (proc_pid_stat(5)).
+ * The first process of a jail inherits orphans (pid_namespaces(7)). A shell reaps them while it waits for its
+ * command; under most programs they would stay zombies, until no process could start. It does not write how
+ * the command ended. If the command ends after SIGTERM, it waits for the rest of its session, in which
+ * `timeout` and some servers have their own process group. Ctrl-C at a terminal is for the command alone. The
+ * fields after the name are state, parent, group and session (proc_pid_stat(5)).
  */
 const INIT_SCRIPT = `trap baton_stops=1 TERM; trap : INT; exec 4>&2 2>/dev/null; (exec "$@" 2>&4 4>&-)
 status=$?

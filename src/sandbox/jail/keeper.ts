@@ -1,7 +1,8 @@
 /**
- * A shell in a mount namespace of its own. What the worker mounts for its sandboxes is mounted there, so that the host does not see it, and
- * the kernel removes it with the namespace's last process, however the worker ends (mount_namespaces(7)). The shell prepares a worker's jails and
- * cleans up after the worker. A thread in its namespaces does the work for each jail.
+ * A shell in a mount namespace of its own. What the worker mounts for its sandboxes is mounted there, so that
+ * the host does not see it, and the kernel removes it with the namespace's last process, however the worker
+ * ends (mount_namespaces(7)). The shell prepares a worker's jails and cleans up after the worker. A thread in
+ * its namespaces does the work for each jail.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { access } from 'node:fs/promises';
@@ -17,8 +18,8 @@ const HAS_ENDED = 'the shell that manages sandbox mounts has exited';
 const OUTPUT_CHARACTERS = 2_000;
 
 /**
- * New mounts of the host are seen here, and none of ours there. It ignores signals that a terminal sends to the whole group. Its
- * stderr is read only while it starts.
+ * New mounts of the host are seen here, and none of ours there. It ignores signals that a terminal sends to
+ * the whole group. Its stderr is read only while it starts.
  */
 const BEGIN = `trap '' INT TERM HUP QUIT PIPE
 at_end=:
@@ -66,7 +67,8 @@ export class Keeper {
   }
 
   /**
-   * Runs shell commands inside, one call after another. Join them by `&&`, and put words from elsewhere through {@link quoted}.
+   * Runs shell commands inside, one call after another. Join them by `&&`, and put words from elsewhere
+   * through {@link quoted}.
    * @returns what they wrote
    * @throws BatonError `io` with that text if the last one failed
    */
@@ -81,7 +83,10 @@ export class Keeper {
     });
   }
 
-  /** As {@link run}, in a shell of their own: for slow commands, which a start should not wait behind. @returns their stdout */
+  /**
+   * As {@link run}, in a shell of their own: for slow commands, which a start should not wait behind.
+   * @returns their stdout
+   */
   runBeside(commands: string): Promise<string> {
     return new Promise((resolve, reject) => {
       const [file = '', ...args] = this.enter(['/bin/sh', '-c', commands]);
@@ -104,7 +109,8 @@ export class Keeper {
   async #startThread(): Promise<KeeperThread> {
     // The shell has its own namespace once it responds.
     await this.run('true');
-    // libuv starts its pool at the first use. Started by the new thread, the pool would inherit its namespaces.
+    // libuv starts its pool at the first use. Started by the new thread, the pool would inherit its
+    // namespaces.
     await access('/');
     const thread = new KeeperThread((error) => this.#onLost?.(error));
     await thread.call('settleWith', this.#shell.pid ?? 0).catch(async (error: unknown) => {

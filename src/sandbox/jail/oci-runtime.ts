@@ -1,12 +1,16 @@
-/** The command line of an OCI runtime. crun and runc agree on it; gVisor's runsc runs a kernel of its own in the jail, and differs. */
+/**
+ * The command line of an OCI runtime. crun and runc agree on it; gVisor's runsc runs a kernel of its own in
+ * the jail, and differs.
+ */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
 import { quoted, type Keeper } from './keeper.ts';
 
 /**
- * The "host's" network is the jail's own namespace, with the worker's rules around it; unix sockets in its directories work from both sides
- * (https://gvisor.dev/docs/user_guide/networking/#network-passthrough). The worker has an overlay of its own.
+ * The "host's" network is the jail's own namespace, with the worker's rules around it; unix sockets in its
+ * directories work from both sides (https://gvisor.dev/docs/user_guide/networking/#network-passthrough). The
+ * worker has an overlay of its own.
  */
 const GVISOR_FLAGS = ['--network=host', '--host-uds=all', '--overlay2=none'];
 /** `struct sock_filter`. */
@@ -32,8 +36,9 @@ export class OciRuntime {
   }
 
   /**
-   * Finds its file. crun protects that file from jails by executing a read-only copy of itself, unless it is on a read-only mount already
-   * (src/libcrun/cloned_binary.c). The kernel removes this mount when a package replaces the file.
+   * Finds its file. crun protects that file from jails by executing a read-only copy of itself, unless it is
+   * on a read-only mount already (src/libcrun/cloned_binary.c). The kernel removes this mount when a package
+   * replaces the file.
    */
   async prepare(keeper: Keeper): Promise<void> {
     const found = await keeper.run(`command -v ${quoted(this.#program)} || true`);
@@ -49,8 +54,9 @@ export class OciRuntime {
   }
 
   /**
-   * crun would compile the seccomp filter at each start, so later jails get the result from the first one (crun(1), `run.oci.seccomp_bpf_data`).
-   * Bundles keep the filter's source, for a version of crun that has no such file or ignores the annotation.
+   * crun would compile the seccomp filter at each start, so later jails get the result from the first one
+   * (crun(1), `run.oci.seccomp_bpf_data`). Bundles keep the filter's source, for a version of crun that has
+   * no such file or ignores the annotation.
    * @param jail its first process has been created
    */
   keepFilterOf(jail: string, keeper: Keeper): void {
@@ -70,8 +76,10 @@ export class OciRuntime {
   }
 
   /**
-   * argv of the runtime and of the jail's first process, and the descriptor as which the runtime gets the channel.
-   * @param hasChannel file descriptor 3 goes inside too. Older versions of runsc hand on only the first three, so it travels as stdin
+   * argv of the runtime and of the jail's first process, and the descriptor as which the runtime gets the
+   * channel.
+   * @param hasChannel file descriptor 3 goes inside too. Older versions of runsc hand on only the first
+   *   three, so it travels as stdin
    */
   run(
     options: readonly string[],

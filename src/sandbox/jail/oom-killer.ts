@@ -21,8 +21,10 @@ export class CgroupOomKiller implements OomKiller {
   }
 
   /**
-   * Version 2 counts the times that the cgroup's own limit had no room left as `oom`, and version 1 the times that it was reached as
-   * `failcnt` (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files, and cgroup-v1/memory.html#failcnt).
+   * Version 2 counts the times that the cgroup's own limit had no room left as `oom`, and version 1 the times
+   * that it was reached as `failcnt`
+   * (https://docs.kernel.org/admin-guide/cgroup-v2.html#memory-interface-files, and
+   * cgroup-v1/memory.html#failcnt).
    */
   hasKilledForHost(): boolean {
     const read = (name: string): string => textOf(join(this.#folder, name));

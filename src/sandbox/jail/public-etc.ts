@@ -1,6 +1,7 @@
 /**
- * Copies the public files of the host's /etc for the jails that run its programs. A file's mode alone does not make it public: passwords
- * are common in world-readable files such as pip.conf, environment and fstab. A public file is world-readable, and also
+ * Copies the public files of the host's /etc for the jails that run its programs. A file's mode alone does
+ * not make it public: passwords are common in world-readable files such as pip.conf, environment and fstab. A
+ * public file is world-readable, and also
  *
  *   - of a kind that holds no secrets (KNOWN), or
  *   - exactly as a Debian package installed it.
@@ -25,7 +26,10 @@ import { dirname, join } from 'node:path';
 import { limits } from '../../lib/limits.ts';
 import { textOf } from '../../os/kernel-files.ts';
 
-/** Directories that jails get as mounts if they exist when the worker starts, so that new certificates and fonts appear at once. */
+/**
+ * Directories that jails get as mounts if they exist when the worker starts, so that new certificates and
+ * fonts appear at once.
+ */
 export const MOUNTED: RegExp =
   /^(?:alternatives|ca-certificates|crypto-policies|fonts|ld\.so\.conf\.d|pki|ssl|terminfo|(?:java|python).*)$/;
 
@@ -37,7 +41,10 @@ const KNOWN_NAMES = String.raw`
   odbcinst\.ini OpenCL vulkan glvnd gtk-.* php php\.d php\.ini
 `;
 const KNOWN = new RegExp(`^(?:${KNOWN_NAMES.trim().split(/\s+/).join('|')})$`);
-/** These often have passwords: PHP's settings for the host's web servers, R's variables, and CPAN's proxy and mirrors. */
+/**
+ * These often have passwords: PHP's settings for the host's web servers, R's variables, and CPAN's proxy and
+ * mirrors.
+ */
 const PRIVATE = /^(?:php\/[^/]+\/(?!(?:cli|mods-available)(?:\/|$))|R\/Renviron\.site|perl\/CPAN)/;
 
 const PACKAGES = 'var/lib/dpkg/status';

@@ -1,5 +1,6 @@
 /**
- * The root file system of jails that run the host's own programs: what programs need of the host, read-only, and nothing else of it.
+ * The root file system of jails that run the host's own programs: what programs need of the host, read-only,
+ * and nothing else of it.
  */
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -69,8 +70,8 @@ function systemAccounts(file: string, lineOf: (fields: readonly string[]) => str
 }
 
 /**
- * `rbind,ro` leaves the mounts below a directory writable. mountinfo has a space in a path as `\040`, for which printf wants `\0040`. The
- * remount fails for a mount that another one covers.
+ * `rbind,ro` leaves the mounts below a directory writable. mountinfo has a space in a path as `\040`, for
+ * which printf wants `\0040`. The remount fails for a mount that another one covers.
  */
 function readOnlyBelow(root: string): string {
   return String.raw`below=$(cd ${quoted(root)} && pwd -P) && sed 's/\\/\\0/g' /proc/self/mountinfo | while read -r _ _ _ _ point options _; do
@@ -88,7 +89,8 @@ function withoutNested(places: readonly string[]): readonly string[] {
 function share(root: string, place: string): string {
   const inside = quoted(join(root, place));
   const make = `mkdir -p ${quoted(join(root, dirname(place)))}`;
-  // Links of the system lead to other shared places. One on the PATH may lead anywhere, so its target is mounted in its place.
+  // Links of the system lead to other shared places. One on the PATH may lead anywhere, so its target is
+  // mounted in its place.
   const isSystemPath = isOfSystem(place) || dirname(place) === '/etc';
   if (isSystemPath && lstatSync(place).isSymbolicLink())
     return `${make} && ln -sfn ${quoted(readlinkSync(place))} ${inside}`;

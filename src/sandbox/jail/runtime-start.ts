@@ -1,7 +1,8 @@
 /**
- * Starts an OCI runtime with its bundle's configuration (docs/internals/adr/0027-one-jail-for-everything.md). With cgroup v2, the runtime
- * starts in the worker's cgroup, and waits for the configuration while the worker moves it. The configuration is written only after the move,
- * so a runtime that stops waiting finds an empty file, and creates no jail.
+ * Starts an OCI runtime with its bundle's configuration (docs/internals/adr/0027-one-jail-for-everything.md).
+ * With cgroup v2, the runtime starts in the worker's cgroup, and waits for the configuration while the worker
+ * moves it. The configuration is written only after the move, so a runtime that stops waiting finds an empty
+ * file, and creates no jail.
  */
 import { closeSync, writeFileSync } from 'node:fs';
 import { moveToCgroup } from '../process/memory/cgroup.ts';

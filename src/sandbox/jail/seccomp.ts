@@ -1,8 +1,9 @@
 /**
- * The system calls that code in a jail may make. Every other one fails as if the kernel did not have it (ENOSYS), so that C libraries take
- * their older ways. The list follows Docker's default profile (moby, profiles/seccomp/default_linux.go), without what concerns mounts,
- * namespaces, NUMA policies, other processes' memory, the kernel's keys and io_uring. It is for the host's own architecture only.
- * As under Docker, `mbind` and `setarch -R` fail.
+ * The system calls that code in a jail may make. Every other one fails as if the kernel did not have it
+ * (ENOSYS), so that C libraries take their older ways. The list follows Docker's default profile (moby,
+ * profiles/seccomp/default_linux.go), without what concerns mounts, namespaces, NUMA policies, other
+ * processes' memory, the kernel's keys and io_uring. It is for the host's own architecture only. As under
+ * Docker, `mbind` and `setarch -R` fail.
  */
 const ALLOWED = `
   _llseek _newselect accept accept4 access adjtimex alarm arch_prctl arm_fadvise64_64 arm_sync_file_range bind
@@ -44,16 +45,25 @@ const ALLOWED = `
   utime utimensat utimensat_time64 utimes vfork vmsplice wait4 waitid waitpid write writev
 `;
 
-/** PER_LINUX and PER_LINUX32, each also with UNAME26, and the query. Other values can switch off address randomization (personality(2)). */
+/**
+ * PER_LINUX and PER_LINUX32, each also with UNAME26, and the query. Other values can switch off address
+ * randomization (personality(2)).
+ */
 const PERSONALITIES = [0, 0x8, 0x2_00_00, 0x2_00_08, 0xff_ff_ff_ff];
 
 /** Flags of clone(2) that make a namespace (CLONE_NEW…). */
 const NEW_NAMESPACES = 0x7e_02_00_00;
 
-/** AF_UNIX, AF_INET, AF_INET6 and AF_NETLINK. A network namespace does not confine all others: AF_VSOCK leads to a virtual machine's host. */
+/**
+ * AF_UNIX, AF_INET, AF_INET6 and AF_NETLINK. A network namespace does not confine all others: AF_VSOCK leads
+ * to a virtual machine's host.
+ */
 const SOCKET_FAMILIES = [1, 2, 10, 16];
 
-/** linux.seccomp of a bundle (https://github.com/opencontainers/runtime-spec/blob/main/config-linux.md#seccomp). */
+/**
+ * linux.seccomp of a bundle
+ * (https://github.com/opencontainers/runtime-spec/blob/main/config-linux.md#seccomp).
+ */
 export const seccomp: Readonly<Record<string, unknown>> = {
   defaultAction: 'SCMP_ACT_ERRNO',
   defaultErrnoRet: 38,

@@ -5,8 +5,8 @@ import { writeSecretFiles } from '../process/commands/secrets.ts';
 import { JAIL_USERS } from './jail-users.ts';
 
 /**
- * Writes them for the user that the jail starts as. Under gVisor a program cannot change its user. A JavaScript handler that does takes
- * its private files along (runtime/secret-files.ts).
+ * Writes them for the user that the jail starts as. Under gVisor a program cannot change its user. A
+ * JavaScript handler that does takes its private files along (runtime/secret-files.ts).
  * @returns false: there are none
  */
 export function writeJailSecrets(request: StartRequest, directory: string, isGvisor: boolean): boolean {

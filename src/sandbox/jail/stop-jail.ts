@@ -1,4 +1,7 @@
-/** Applies the rule of process/stopping.ts to the three kinds of jails. Each function resolves when its work is done, or the jail has ended. */
+/**
+ * Applies the rule of process/stopping.ts to the three kinds of jails. Each function resolves when its work
+ * is done, or the jail has ended.
+ */
 import { systemClock } from '../../os/clock.ts';
 import { until } from '../../lib/waiting.ts';
 import { childrenOf, groupOf, hasDefaultAction, send } from '../process/inspection/proc.ts';
@@ -21,7 +24,10 @@ export function stopBelowInit(init: number, { signal, ...stop }: JailStop): Prom
   });
 }
 
-/** The host does not see the processes inside gVisor. @param runsc returns the output of a command, or nothing if it fails */
+/**
+ * The host does not see the processes inside gVisor.
+ * @param runsc returns the output of a command, or nothing if it fails
+ */
 export async function stopInGvisor(
   { id, hasInit }: { readonly id: string; readonly hasInit: boolean },
   runsc: (...words: readonly string[]) => Promise<string>,
@@ -37,7 +43,10 @@ export async function stopInGvisor(
   });
 }
 
-/** An image's jail ends with its own first process, so a shell gets the signal only after its programs have exited. */
+/**
+ * An image's jail ends with its own first process, so a shell gets the signal only after its programs have
+ * exited.
+ */
 export async function stopImage(
   first: number,
   kill: () => void,
@@ -53,8 +62,9 @@ export async function stopImage(
   await until(systemClock, () => isOver() || awaited.every(({ pid }) => groupOf(pid) === undefined), POLLING);
   if (isOver()) return;
   send(first, signal);
-  // The kernel keeps a signal from the first process of a PID namespace if its action is the default one (pid_namespaces(7)). Some programs,
-  // Node among them, handle it, and then send it to themselves again with the default action.
+  // The kernel keeps a signal from the first process of a PID namespace if its action is the default one
+  // (pid_namespaces(7)). Some programs, Node among them, handle it, and then send it to themselves again with
+  // the default action.
   await until(systemClock, () => isOver() || hasDefaultAction(first, signal), POLLING);
   if (!isOver()) kill();
 }

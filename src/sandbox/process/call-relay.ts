@@ -1,11 +1,12 @@
 /**
- * The worker's proxy behind `BATON_URL`. It forwards the calls of its sandboxes to `callerUrl`, and adds a voucher for the calling function
- * (wire/voucher.ts). A header passes load balancers.
+ * The worker's proxy behind `BATON_URL`. It forwards the calls of its sandboxes to `callerUrl`, and adds a
+ * voucher for the calling function (wire/voucher.ts). A header passes load balancers.
  *
- *   CR1  the connection identifies the function, never the request: by a jail's address, or by a port that one sandbox has to itself;
+ *   CR1  the connection identifies the function, never the request: by a jail's address, or by a port that
+ *        one sandbox has to itself;
  *   CR2  a sandbox never receives a voucher, and cannot send its own;
- *   CR3  each connection with gRPC calls has a session of its own. A data plane limits the streams of a session, so a shared one would let
- *        one function's open streams block all others.
+ *   CR3  each connection with gRPC calls has a session of its own. A data plane limits the streams of a
+ *        session, so a shared one would let one function's open streams block all others.
  */
 import { once } from 'node:events';
 import { createServer, isIP, type AddressInfo, type Socket } from 'node:net';
@@ -40,9 +41,11 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A function called `BATON_URL`, and its worker got no response from its `callerUrl`. The `component` is `worker`.
+ * A function called `BATON_URL`, and its worker got no response from its `callerUrl`. The `component` is
+ * `worker`.
  * @retry Only if the request is idempotent.
- * @remedy Check the worker’s `callerUrl` and the data planes. Point it at a load balancer in front of several.
+ * @remedy Check the worker’s `callerUrl` and the data planes. Point it at a load balancer in front of
+ *   several.
  */
 export const NO_DATA_PLANE = { status: 502, reason: 'no-data-plane' } as const;
 
@@ -72,7 +75,10 @@ export class CallRelay {
   #address: SandboxAddress;
   /** Of `callerUrl`, as it was written. */
   readonly #path: string;
-  /** A load balancer may route by it. Undefined: the caller's `Host` is kept, so that redirects lead back to the relay. */
+  /**
+   * A load balancer may route by it. Undefined: the caller's `Host` is kept, so that redirects lead back to
+   * the relay.
+   */
   readonly #virtualHost: string | undefined;
   readonly #front = new SocketFront({ component: 'worker', idleTimeoutMs: IDLE_MS, bodyIdleMs: IDLE_MS });
   readonly #tls: TlsClient | undefined;
@@ -122,7 +128,8 @@ export class CallRelay {
       (this.#connections.get(name ?? '') ?? 0) >= limits.relayConnections / 2;
     if (name === undefined || isFull) return reset(socket);
     this.#count(name, 1);
-    // Each connection has a gRPC session of its own, so that one function's open streams cannot block the others (CR3).
+    // Each connection has a gRPC session of its own, so that one function's open streams cannot block the
+    // others (CR3).
     let own: Upstream | undefined;
     socket.once('close', () => {
       this.#count(name, -1);

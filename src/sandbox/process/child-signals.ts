@@ -1,6 +1,7 @@
 /**
- * Decides when the children of a running program get the stop signal. Some programs wait for children that they never signal, and
- * others let a child finish its job. Both look alike from outside, so each guess is logged with the key that overrides it.
+ * Decides when the children of a running program get the stop signal. Some programs wait for children that
+ * they never signal, and others let a child finish its job. Both look alike from outside, so each guess is
+ * logged with the key that overrides it.
  */
 import type { SandboxSpec } from '../../core/model/function.ts';
 import { descendantsOf, nameOf, type TreeProcess } from './inspection/process-tree.ts';
@@ -19,7 +20,10 @@ export interface ChildSignals {
 
 export interface ChildStep {
   readonly afterMs: number;
-  /** Gets the running programs, and the processes that have the signal already. @returns those that get it now */
+  /**
+   * Gets the running programs, and the processes that have the signal already.
+   * @returns those that get it now
+   */
   readonly take: (programs: readonly TreeProcess[], signaled: ReadonlySet<number>) => readonly TreeProcess[];
 }
 

@@ -1,14 +1,17 @@
 /**
- * No process of a sandbox survives its worker, however the worker ends. A small shell script waits at the other end of a pipe; when the
- * worker is gone, it kills every process with the worker's mark.
+ * No process of a sandbox survives its worker, however the worker ends. A small shell script waits at the
+ * other end of a pipe; when the worker is gone, it kills every process with the worker's mark.
  *
- *   GU1  every process of a sandbox has the mark in its environment, and so have its children, also those that leave the process group or session;
+ *   GU1  every process of a sandbox has the mark in its environment, and so have its children, also those
+ *        that leave the process group or session;
  *   GU2  where a cgroup can be made, it also has the children that clear their environment;
- *   GU3  each incarnation of a worker has its own mark, so the guardian of an earlier one cannot kill sandboxes of a later one or of
- *        another worker. An incarnation whose guardian runs is left alone, even under the same directory: many containers use the same
- *        path;
- *   GU4  without /proc, no mark can be read. The guardian then gets the process groups of the sandboxes through its pipe;
- *   GU5  containers may share /dev/shm without seeing each other's guardians, so a folder there also names the inode of the worker's directory.
+ *   GU3  each incarnation of a worker has its own mark, so the guardian of an earlier one cannot kill
+ *        sandboxes of a later one or of another worker. An incarnation whose guardian runs is left alone,
+ *        even under the same directory: many containers use the same path;
+ *   GU4  without /proc, no mark can be read. The guardian then gets the process groups of the sandboxes
+ *        through its pipe;
+ *   GU5  containers may share /dev/shm without seeing each other's guardians, so a folder there also names
+ *        the inode of the worker's directory.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
@@ -27,9 +30,10 @@ const SOCKETS = tmpdir().length > 9 ? '/tmp' : tmpdir();
 const MEMORY = memoryDirectory();
 
 /**
- * $1 mark, $2 cgroup folder or "", $3 folder of sockets, $4 folder of secret files. It ignores signals that a terminal sends to the whole group. A process between
- * fork and exec does not have its mark yet, so the search ends only after it finds nothing twice. A cgroup can be removed only after the
- * last of its processes has been reaped. BusyBox's grep may lack -z, and ends a line at a zero byte without it.
+ * $1 mark, $2 cgroup folder or "", $3 folder of sockets, $4 folder of secret files. It ignores signals that a
+ * terminal sends to the whole group. A process between fork and exec does not have its mark yet, so the
+ * search ends only after it finds nothing twice. A cgroup can be removed only after the last of its processes
+ * has been reaped. BusyBox's grep may lack -z, and ends a line at a zero byte without it.
  */
 const SCRIPT = `trap '' INT TERM HUP QUIT PIPE
 groups=
@@ -72,9 +76,15 @@ export interface GuardianOptions {
 export class Guardian {
   /** Value of {@link MARK}: the worker's directory, hashed, and the incarnation. */
   readonly mark: string;
-  /** Folder of this incarnation's sockets, removed at its end. Its name is short: paths of sockets are limited to about a hundred bytes. */
+  /**
+   * Folder of this incarnation's sockets, removed at its end. Its name is short: paths of sockets are limited
+   * to about a hundred bytes.
+   */
   readonly sockets: string;
-  /** Folder for the secret files of sandboxes without a jail. It is created when needed, and removed like the sockets. */
+  /**
+   * Folder for the secret files of sandboxes without a jail. It is created when needed, and removed like the
+   * sockets.
+   */
   readonly memory: string;
   readonly #options: GuardianOptions;
   readonly #directoryMark: string;
@@ -112,7 +122,9 @@ export class Guardian {
     return ['/bin/sh', '-c', enter, 'baton-sandbox', this.#cgroup, ...command];
   }
 
-  /** Sends a sandbox's process group to the guardian, which cannot find it by its mark without /proc (GU4). */
+  /**
+   * Sends a sandbox's process group to the guardian, which cannot find it by its mark without /proc (GU4).
+   */
   addGroup(group: number): void {
     this.#groups?.add(group);
     this.#sendGroups();
@@ -128,13 +140,18 @@ export class Guardian {
     if (this.#groups !== undefined) this.#shell.stdin?.write(`${this.#groups.targets}\n`);
   }
 
-  /** Tells by its mark whether an incarnation was one in this directory, and has no guardian any more (GU3). */
+  /**
+   * Tells by its mark whether an incarnation was one in this directory, and has no guardian any more (GU3).
+   */
   endedIncarnations(): (mark: string) => boolean {
     const guarded = new Set([this.mark, ...commandLines().map((argv) => argv[argv.indexOf(GUARDIAN) + 1])]);
     return (mark) => mark.startsWith(`${this.#directoryMark}.`) && !guarded.has(mark);
   }
 
-  /** Kills processes that an earlier incarnation in this directory left behind, if its guardian was killed too. */
+  /**
+   * Kills processes that an earlier incarnation in this directory left behind, if its guardian was killed
+   * too.
+   */
   async sweepEarlierIncarnations(): Promise<void> {
     const isOver = this.endedIncarnations();
     await killWhere((variable) => isOver(variable(MARK) ?? ''));
@@ -153,8 +170,8 @@ export class Guardian {
   }
 
   /**
-   * Kills every process of one sandbox, also those that left its process group. Calls during a search share the next one: many sandboxes
-   * that end together cost two searches.
+   * Kills every process of one sandbox, also those that left its process group. Calls during a search share
+   * the next one: many sandboxes that end together cost two searches.
    */
   async sweepSandbox(sandbox: string): Promise<void> {
     this.#wanted.add(sandbox);

@@ -60,7 +60,10 @@ async function prepare(sandbox: Pausable): Promise<string | undefined> {
   return activity.hasHookFailed ? 'beforeFreeze failed' : undefined;
 }
 
-/** Data planes have closed their idle connections. Those that stay open are streams, which only a drain ends in good order. */
+/**
+ * Data planes have closed their idle connections. Those that stay open are streams, which only a drain ends
+ * in good order.
+ */
 async function untilIdle(sandbox: Pausable, graceMs: number, clock: Clock): Promise<string | undefined> {
   const beganMs = clock.now();
   const attempt = async (): Promise<Attempt<string | true>> => {

@@ -1,4 +1,7 @@
-/** Real pipes for a process without a jail. Node's own are sockets, which Linux does not open as `/dev/stdout` (ENXIO of open(2)). */
+/**
+ * Real pipes for a process without a jail. Node's own are sockets, which Linux does not open as `/dev/stdout`
+ * (ENXIO of open(2)).
+ */
 import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';

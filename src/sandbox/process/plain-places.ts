@@ -107,7 +107,9 @@ export class PlainPlaces implements Places {
     return join(this.guardian.memory, sandbox);
   }
 
-  /** Sandboxes that ask in the same turn share one look. One that has begun may miss their latest connections. */
+  /**
+   * Sandboxes that ask in the same turn share one look. One that has begun may miss their latest connections.
+   */
   connected(): Promise<ReadonlyMap<number, PortUse>> {
     this.#connected ??= turn().then(() => {
       this.#connected = undefined;
@@ -167,7 +169,8 @@ class PlainPlace implements Place {
   run({ argv, env, cwd, hasChannel, input, isTask }: Command): ChildProcess {
     assert(this.#child === undefined, 'a place has one process');
     const terminal = typeof input === 'object' ? input : undefined;
-    // The first terminal that the leader of a new session opens becomes its controlling terminal (credentials(7)).
+    // The first terminal that the leader of a new session opens becomes its controlling terminal
+    // (credentials(7)).
     const opening = terminal === undefined ? [] : ['/bin/sh', '-c', 'exec "$@" <>"$0"', terminal.path];
     const [file = '', ...args] = this.#places.guardian.wrap([...opening, ...argv]);
     const output = terminal?.slave ?? 'pipe';
@@ -212,7 +215,8 @@ class PlainPlace implements Place {
         `the function listens on ${listensOn}:${port}, which other hosts cannot reach, instead of $HOST:$PORT (${listenHost}:${port})`,
       );
     }
-    // Some programs listen on `localhost` whatever HOST says, and that may be this address alone. Other hosts cannot reach it.
+    // Some programs listen on `localhost` whatever HOST says, and that may be this address alone. Other hosts
+    // cannot reach it.
     const isOnIPv6 = host === undefined && (await accepts('::1', port));
     return isOnIPv6 ? { announced: '[::1]', local: '[::1]' } : undefined;
   }

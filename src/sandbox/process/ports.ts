@@ -1,10 +1,11 @@
 /**
- * Ports for programs, given out in a cycle that continues across restarts of the worker: a data plane that has missed a withdrawal must not
- * reach another function under an old address.
+ * Ports for programs, given out in a cycle that continues across restarts of the worker: a data plane that
+ * has missed a withdrawal must not reach another function under an old address.
  *
- *   PO1  a port whose address a data plane may hold is not given out again until ten minutes after it was released;
- *   PO2  the file names the block of every port that is in use or in quarantine. After a restart all ports of the named blocks are in
- *        quarantine, because it is unknown when they were released.
+ *   PO1  a port whose address a data plane may hold is not given out again until ten minutes after it was
+ *        released;
+ *   PO2  the file names the block of every port that is in use or in quarantine. After a restart all ports of
+ *        the named blocks are in quarantine, because it is unknown when they were released.
  */
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -38,7 +39,9 @@ export class PortCursor {
   readonly #clock: Clock;
   /** By offset: when it may be given out again; Infinity while it is in use. */
   readonly #barredUntil = new Map<number, number>();
-  /** By offset: the sandboxes under whose ids data planes may hold its address. A resume or a clone adds one. */
+  /**
+   * By offset: the sandboxes under whose ids data planes may hold its address. A resume or a clone adds one.
+   */
   readonly #announced = new Map<number, Set<SandboxId>>();
   readonly #offsetOf = new Map<SandboxId, number>();
   /** Blocks that the file names now. */
@@ -60,7 +63,8 @@ export class PortCursor {
   }
 
   /**
-   * @param host where a program of this host will listen; undefined: in a network of its own, where each port is free
+   * @param host where a program of this host will listen; undefined: in a network of its own, where each port
+   *   is free
    * @throws BatonError `no-capacity` when every port was used lately or is taken
    */
   async take(host: string | undefined): Promise<number> {
@@ -125,7 +129,10 @@ export class PortCursor {
     return named;
   }
 
-  /** PO2: the block is on the disk before its first port is given out. Blocks whose quarantine is over are left out. */
+  /**
+   * PO2: the block is on the disk before its first port is given out. Blocks whose quarantine is over are
+   * left out.
+   */
   async #name(block: number): Promise<void> {
     if (this.#blocks.has(block)) return;
     const inUse = [...this.#blocks].filter((other) =>

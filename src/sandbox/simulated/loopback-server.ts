@@ -1,6 +1,6 @@
 /**
- * Answers for very many simulated sandboxes with a few listening sockets: each sandbox has a loopback address of its own (127.0.0.0/8 has
- * sixteen million), and the local address of a connection identifies it.
+ * Answers for very many simulated sandboxes with a few listening sockets: each sandbox has a loopback address
+ * of its own (127.0.0.0/8 has sixteen million), and the local address of a connection identifies it.
  */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';

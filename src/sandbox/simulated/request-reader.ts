@@ -1,4 +1,7 @@
-/** Reads the requests of one connection for simulated sandboxes. Bodies are skipped. node:http would take most of the CPU time of a simulated start. */
+/**
+ * Reads the requests of one connection for simulated sandboxes. Bodies are skipped. node:http would take most
+ * of the CPU time of a simulated start.
+ */
 import { ChunkedDecoder } from '../../proxy/common/h1-chunks.ts';
 import { HeadParser } from '../../proxy/common/h1-head.ts';
 import { parseRequestHead, type RequestHead } from '../../proxy/server/h1-request-head.ts';

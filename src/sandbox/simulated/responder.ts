@@ -1,6 +1,6 @@
 /**
- * What a simulated sandbox answers: who it is. A request with `?busyMs=250` keeps it busy for that time, in which it uses no CPU; the
- * answer then says since when the sandbox listens, and how long it was really busy.
+ * What a simulated sandbox answers: who it is. A request with `?busyMs=250` keeps it busy for that time, in
+ * which it uses no CPU; the answer then says since when the sandbox listens, and how long it was really busy.
  */
 import type { Socket } from 'node:net';
 import type { StartRequest } from '../../ports/sandbox-driver.ts';

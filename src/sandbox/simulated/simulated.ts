@@ -1,4 +1,6 @@
-/** Sandboxes that take time to start and do nothing: for scale tests and the simulator, many in one process. */
+/**
+ * Sandboxes that take time to start and do nothing: for scale tests and the simulator, many in one process.
+ */
 import { processExit, type DescribedExit } from '../../core/model/messages/exit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -18,7 +20,9 @@ import type { Clock, Random, Timer } from '../../ports/system.ts';
 import { Echo } from './echo.ts';
 
 export interface SimulatedOptions {
-  /** Mean of an exponential distribution above half of it, so that a start is never free and sometimes slow. */
+  /**
+   * Mean of an exponential distribution above half of it, so that a start is never free and sometimes slow.
+   */
   readonly startMs: number;
   /** How long a drained sandbox takes to go, once no request runs. */
   readonly drainMs: number;
@@ -26,7 +30,10 @@ export interface SimulatedOptions {
   readonly random: Random;
   /** Answers requests; undefined: connections to the sandboxes' addresses are refused. */
   readonly server: SimulatedServer | undefined;
-  /** Called when the command of a task begins. By default, a process runs until it is stopped, and any other command succeeds at once. */
+  /**
+   * Called when the command of a task begins. By default, a process runs until it is stopped, and any other
+   * command succeeds at once.
+   */
   readonly commandOf?: (sandbox: SandboxId, task: Task) => SimulatedCommand;
 }
 
@@ -45,7 +52,9 @@ export interface SimulatedCommand {
 export interface SimulatedServer {
   open(request: StartRequest): Promise<SandboxAddress>;
   isBusy(sandbox: SandboxId): boolean;
-  /** The sandbox keeps its address while it is paused. It is always named by the id under which it was opened. */
+  /**
+   * The sandbox keeps its address while it is paused. It is always named by the id under which it was opened.
+   */
   setPaused?(sandbox: SandboxId, isPaused: boolean): void;
   close(sandbox: SandboxId): void;
   closeAll(): Promise<void>;

@@ -2,7 +2,9 @@
 import type { SandboxDriver } from '../../ports/sandbox-driver.ts';
 import type { Entry } from './entry.ts';
 
-/** The optional members too, so that none can be forgotten here. Data planes never hold the inner addresses. */
+/**
+ * The optional members too, so that none can be forgotten here. Data planes never hold the inner addresses.
+ */
 type Forwarded = SandboxDriver & Record<Exclude<keyof SandboxDriver, 'freeAddress'>, unknown>;
 
 export function behindEntry(

@@ -1,12 +1,13 @@
 /**
- * The one listener by which data planes reach a worker's sandboxes over TLS. It ends TLS and copies bytes; proxy/client/entries.ts is the
- * other end. Each connection is multiplexed.
- * A data plane of this host gets the connected sockets instead of their bytes (proxy/mux/handover.ts).
+ * The one listener by which data planes reach a worker's sandboxes over TLS. It ends TLS and copies bytes;
+ * proxy/client/entries.ts is the other end. Each connection is multiplexed. A data plane of this host gets
+ * the connected sockets instead of their bytes (proxy/mux/handover.ts).
  *
  *   EN1  only a data plane's certificate is let in;
  *   EN2  a stream leads to the sandbox whose id it named, and only while that one runs;
  *   EN3  an end is passed on as an end, and a reset as a reset;
- *   EN4  a connection gets no new stream after its certificate has expired, or after this worker has reloaded its own files.
+ *   EN4  a connection gets no new stream after its certificate has expired, or after this worker has reloaded
+ *        its own files.
  */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';

@@ -1,6 +1,7 @@
 /**
- * The entry, on a thread of its own. Starting a sandbox blocks the worker's main thread for milliseconds, and every warm request would wait.
- * The thread reads the worker's certificate files itself. Its failure is an uncaught exception, which ends the worker.
+ * The entry, on a thread of its own. Starting a sandbox blocks the worker's main thread for milliseconds, and
+ * every warm request would wait. The thread reads the worker's certificate files itself. Its failure is an
+ * uncaught exception, which ends the worker.
  */
 import type { Worker } from 'node:worker_threads';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';

@@ -1,4 +1,6 @@
-/** Finds a disk that is mounted inside a volume. A jail does not see such a mount, and would write beneath it. */
+/**
+ * Finds a disk that is mounted inside a volume. A jail does not see such a mount, and would write beneath it.
+ */
 import { readFileSync } from 'node:fs';
 
 /** File servers mount their snapshots in these hidden directories, which no function writes to. */

@@ -1,4 +1,7 @@
-/** Finds the place of a volume among a function's files. Strangers made these, so no link may lead the worker out of them. */
+/**
+ * Finds the place of a volume among a function's files. Strangers made these, so no link may lead the worker
+ * out of them.
+ */
 import { lstatSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { findNested, type VolumeMount } from '../../core/model/functions/volume.ts';

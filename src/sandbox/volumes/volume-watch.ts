@@ -1,4 +1,7 @@
-/** Checks the marker, the mounts and the free space of each volume of a worker, with one check of a volume at a time. */
+/**
+ * Checks the marker, the mounts and the free space of each volume of a worker, with one check of a volume at
+ * a time.
+ */
 import { VOLUME_ID, VOLUME_MARKER, type VolumeOffer } from '../../core/model/functions/volume.ts';
 import { explain } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';

@@ -1,6 +1,7 @@
 /**
- * Worker w1 of compose.jails.yaml. Docker starts a privileged container only if it has every capability itself, which a test's machine
- * does not. So the worker is a machine, with the image's files and the service's settings, in the network of a real container.
+ * Worker w1 of compose.jails.yaml. Docker starts a privileged container only if it has every capability
+ * itself, which a test's machine does not. So the worker is a machine, with the image's files and the
+ * service's settings, in the network of a real container.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync } from 'node:fs';

@@ -92,7 +92,10 @@ async function untilRenewed(operator: Shell): Promise<void> {
     await eventually(() => showsCertificate(inNetwork, name, port, `.baton/compose/tls/${name}`));
 }
 
-/** Docker does not restart a container that it has killed. Requests may fail, but no accepted call may be lost. */
+/**
+ * Docker does not restart a container that it has killed. Requests may fail, but no accepted call may be
+ * lost.
+ */
 async function kill(operator: Shell, load: RemoteLoad, role: string, name: string): Promise<void> {
   const { killedMs, servedMs } = await step(`the container of the ${role} ${name} is killed`, async () => {
     const atMs = Number(await operator(`date +%s%3N; docker kill baton-${name}-1 >/dev/null`));

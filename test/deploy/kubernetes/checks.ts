@@ -18,7 +18,10 @@ const isSetup = (line: string): boolean => line.endsWith('&') || line.startsWith
 /** The manual's commands that use the forwarded ports. */
 export const firstCommands = (): string[] => connection().filter((line) => !isSetup(line));
 
-/** Forwards the ports and exports the variables as the manual does. Ends the earlier forwards, whose pods may be gone. */
+/**
+ * Forwards the ports and exports the variables as the manual does. Ends the earlier forwards, whose pods may
+ * be gone.
+ */
 export async function connect(operator: Shell): Promise<void> {
   await operator(`touch /root/forwards; kill $(cat /root/forwards) 2>/dev/null || true
     while ss -ltn | grep -q ':7100 \\|:8080 '; do sleep 0.1; done

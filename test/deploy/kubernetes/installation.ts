@@ -1,4 +1,7 @@
-/** New installations by docs/operate/other-installations.md#kubernetes: with too few nodes at first, with jails, and on one node. */
+/**
+ * New installations by docs/operate/other-installations.md#kubernetes: with too few nodes at first, with
+ * jails, and on one node.
+ */
 import assert from 'node:assert/strict';
 import { block, replaced } from '../../setup/manual.ts';
 import { deployAndCall } from '../operator.ts';

@@ -40,8 +40,9 @@ export async function killNode({ nodes }: Cluster, operator: Shell, load: Remote
 }
 
 /**
- * When the last request before a quiet time was sent. Single connections fail later too: for two minutes, Linux sends a connection that
- * reuses the port of an unanswered one to the same pod (nf_conntrack_tcp_timeout_syn_sent).
+ * When the last request before a quiet time was sent. Single connections fail later too: for two minutes,
+ * Linux sends a connection that reuses the port of an unanswered one to the same pod
+ * (nf_conntrack_tcp_timeout_syn_sent).
  */
 function lastFailureMs(failures: readonly Failure[], killedAtMs: number): number {
   const times = failures.map(({ sentAtMs }) => sentAtMs);

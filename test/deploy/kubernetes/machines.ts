@@ -77,7 +77,10 @@ export const daemon = (name: string, ...argv: readonly string[]): string =>
   `${words(...argv)} >>/shared/${name}.log 2>&1 & echo $! >/run/${name}.pid`;
 export const stopDaemon = (name: string): string => `kill $(cat /run/${name}.pid)`;
 
-/** Commands that give a machine its routes to the pods of other machines, and to Services. @param node whose name kube-proxy takes */
+/**
+ * Commands that give a machine its routes to the pods of other machines, and to Services.
+ * @param node whose name kube-proxy takes
+ */
 export function joinNetwork(address: string, node: string): string {
   const config = share(`kube-proxy-${address}.json`, {
     apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',

@@ -1,4 +1,7 @@
-/** An Ingress controller and Prometheus, set up by deploy/kubernetes/README.md. Both run as plain processes on the control machine. */
+/**
+ * An Ingress controller and Prometheus, set up by deploy/kubernetes/README.md. Both run as plain processes on
+ * the control machine.
+ */
 import assert from 'node:assert/strict';
 import { block } from '../../setup/manual.ts';
 import { eventually, step, type Shell } from '../steps.ts';

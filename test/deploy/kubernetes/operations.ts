@@ -1,4 +1,7 @@
-/** The operations of deploy/kubernetes/README.md. Each begins and ends with a healthy cluster, and no request may fail in it. */
+/**
+ * The operations of deploy/kubernetes/README.md. Each begins and ends with a healthy cluster, and no request
+ * may fail in it.
+ */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../src/hosting/deployment/site.ts';
 import { block, replaced } from '../../setup/manual.ts';
@@ -71,7 +74,10 @@ async function applyAgain(operator: Shell): Promise<void> {
   for (const [pod, uid] of Object.entries(pods)) assert.equal(after[pod], uid, `${pod} was replaced`);
 }
 
-/** Chooses the node of a data plane, and of a worker too if one has both. Gives it the leader and all sandboxes. */
+/**
+ * Chooses the node of a data plane, and of a worker too if one has both. Gives it the leader and all
+ * sandboxes.
+ */
 export async function busiestNode(operator: Shell): Promise<string> {
   const nodes = await ofPods(operator, '.spec.nodeName');
   const workers = new Set([nodes['worker-0'], nodes['worker-1']]);

@@ -1,4 +1,7 @@
-/** The life of one host on the kernel that users have, with cgroup v2 and its own nftables: from `baton host init` to `baton host leave`. */
+/**
+ * The life of one host on the kernel that users have, with cgroup v2 and its own nftables: from `baton host
+ * init` to `baton host leave`.
+ */
 import assert from 'node:assert/strict';
 import { block } from '../../setup/manual.ts';
 import { bootable, Guest, GUEST_ADDRESS, patiently } from '../guest.ts';
@@ -165,7 +168,8 @@ async function cgroupsOfNew(name: string, scale: number): Promise<string[]> {
 async function pause(): Promise<void> {
   const keys = ['keepPaused=1h', 'stableWindow=1s', 'scaleToZeroGrace=0s'].map((key) => `--set ${key}`);
   await guest.sh(`baton deploy test/deploy/inside/memory.mjs --name idle --max 1 ${keys.join(' ')}`);
-  // A call that arrives while a sandbox is being paused starts a second one, and either could get the next call.
+  // A call that arrives while a sandbox is being paused starts a second one, and either could get the next
+  // call.
   const untilNoneRuns = (): Promise<void> =>
     patiently(async () => assert.ok((await sandboxesOf('idle')).every(({ state }) => state === 'paused')));
   await untilNoneRuns();

@@ -1,6 +1,6 @@
 /**
- * Follows docs/operate/backup.md on hosts with systemd: one of three replica hosts gets a new address, the other two are lost, the survivor
- * continues with its queue, and its backup is restored into a new cluster.
+ * Follows docs/operate/backup.md on hosts with systemd: one of three replica hosts gets a new address, the
+ * other two are lost, the survivor continues with its queue, and its backup is restored into a new cluster.
  */
 import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';

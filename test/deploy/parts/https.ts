@@ -1,6 +1,7 @@
 /**
- * Runs the commands of docs/functions/domains.md#from-a-new-server on a new server, with Pebble in place of Let's Encrypt. Then two more hosts join, and a
- * new domain must be served by all three within ten seconds of its deployment.
+ * Runs the commands of docs/functions/domains.md#from-a-new-server on a new server, with Pebble in place of
+ * Let's Encrypt. Then two more hosts join, and a new domain must be served by all three within ten seconds of
+ * its deployment.
  */
 import assert from 'node:assert/strict';
 import { appendFileSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** One host with systemd, under load: its data planes restart, are upgraded and change their number, and no request fails. */
+/**
+ * One host with systemd, under load: its data planes restart, are upgraded and change their number, and no
+ * request fails.
+ */
 import assert from 'node:assert/strict';
 import { Host, newServer } from '../hosts.ts';
 import { RemoteLoad } from '../load.ts';
@@ -13,7 +16,10 @@ const host = new Host('192.0.2.1', (await rootOn(installed)).path);
 await host.boot();
 
 const AUTHORITY = '/etc/baton/tls/data-plane/ca.crt';
-/** It waits at the kept port. `baton invoke` would first ask the leader, which may list no data plane during a slow restart. */
+/**
+ * It waits at the kept port. `baton invoke` would first ask the leader, which may list no data plane during a
+ * slow restart.
+ */
 const CALL = `curl -fsS --cacert ${AUTHORITY} https://${host.address}:8080/function/hello`;
 
 const run = (commands: string): Promise<string> => step(commands, () => host.sh(`cd\n${commands}`));

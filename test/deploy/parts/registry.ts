@@ -36,7 +36,9 @@ writeFileSync(join(path, 'etc/registry.passwords'), PASSWORDS);
 const host = new Host('192.0.2.1', path);
 await host.boot();
 
-/** Each image has its own digest, so the worker must pull it. The operator's own login is in their session. */
+/**
+ * Each image has its own digest, so the worker must pull it. The operator's own login is in their session.
+ */
 function deploy(name: string): Promise<string> {
   return host.sh(`export XDG_RUNTIME_DIR=$(mktemp -d); cd $XDG_RUNTIME_DIR
     skopeo login -u me -p secret ${REGISTRY}:5000 >/dev/null

@@ -1,4 +1,7 @@
-/** The manifests, their variants and the compose files against the published schemas, which two packages of PyPI bring along. */
+/**
+ * The manifests, their variants and the compose files against the published schemas, which two packages of
+ * PyPI bring along.
+ */
 import assert from 'node:assert/strict';
 import { makeFiles } from '../../setup/generated-files.ts';
 import { FOLDER, sh, step } from '../steps.ts';

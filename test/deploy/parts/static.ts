@@ -1,6 +1,6 @@
 /**
- * Runs every command of docs/operate/other-installations.md#static-files and deploy/systemd/README.md as it stands there, on hosts with
- * systemd: installation, renewal and adoption.
+ * Runs every command of docs/operate/other-installations.md#static-files and deploy/systemd/README.md as it
+ * stands there, on hosts with systemd: installation, renewal and adoption.
  */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../src/hosting/deployment/site.ts';
@@ -72,7 +72,8 @@ async function serves(isJailed = true): Promise<void> {
 async function install(): Promise<void> {
   for (const host of hosts) await step(`${host.address} boots`, () => host.boot());
   await follow('Generate the configuration');
-  // As after `npm run sim`: the checkout's bundles look outdated, but hosts have no packages to run without them.
+  // As after `npm run sim`: the checkout's bundles look outdated, but hosts have no packages to run without
+  // them.
   await operator('touch dist/.tsbuildinfo');
   await follow('Install');
   await operator('rm dist/.tsbuildinfo');

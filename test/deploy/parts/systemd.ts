@@ -1,6 +1,6 @@
 /**
- * Runs every command of docs/operate/hosts.md on hosts with systemd, under constant load: a cluster grows to four hosts, loses its first one,
- * replaces it, and is upgraded.
+ * Runs every command of docs/operate/hosts.md on hosts with systemd, under constant load: a cluster grows to
+ * four hosts, loses its first one, replaces it, and is upgraded.
  */
 import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The data directory and the backup of release 0.2 (test/fixtures/format-2) give the state that the release reported. */
+/**
+ * The data directory and the backup of release 0.2 (test/fixtures/format-2) give the state that the release
+ * reported.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

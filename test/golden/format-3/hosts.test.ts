@@ -1,4 +1,7 @@
-/** An agent of this release continues with the files of release 0.3 (test/fixtures/format-3), as after `baton host upgrade`. */
+/**
+ * An agent of this release continues with the files of release 0.3 (test/fixtures/format-3), as after `baton
+ * host upgrade`.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -30,7 +33,10 @@ function hostCopy(name: string): HostPaths {
   return paths;
 }
 
-/** The configuration as the host's processes read it. The text of nats.conf may gain subjects, so only its users count. */
+/**
+ * The configuration as the host's processes read it. The text of nats.conf may gain subjects, so only its
+ * users count.
+ */
 function configurationOf(
   paths: HostPaths,
   isReplica: boolean,

@@ -1,4 +1,7 @@
-/** The files of a data plane of release 0.4 (test/fixtures/format-4) give the tables and certificates that the release reported. */
+/**
+ * The files of a data plane of release 0.4 (test/fixtures/format-4) give the tables and certificates that the
+ * release reported.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

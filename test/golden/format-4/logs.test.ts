@@ -1,4 +1,6 @@
-/** The log files of a worker of release 0.4 (test/fixtures/format-4) give the lines that the release reported. */
+/**
+ * The log files of a worker of release 0.4 (test/fixtures/format-4) give the lines that the release reported.
+ */
 import { readdirSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -74,6 +76,7 @@ it('finds each line by the indexed words: its call id, its sandbox and its revis
 it('reports the purge and the crash, and no other loss', async () => {
   const { discarded } = await read(await openFiles(), {});
   expect(discarded).toMatchObject([{ reason: 'purged', uid: uidOf('hooks'), lines: 2 }, { reason: 'crash' }]);
-  // The files were copied while the worker ran, which counts as a second crash. The period begins with the first.
+  // The files were copied while the worker ran, which counts as a second crash. The period begins with the
+  // first.
   expect(discarded[1]?.fromMs).toBeLessThan(lines[0]?.wallMs ?? 0);
 });

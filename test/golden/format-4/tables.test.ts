@@ -1,4 +1,7 @@
-/** The snapshot and the log of release 0.4 (test/fixtures/format-4) fill and change each table that the release added. */
+/**
+ * The snapshot and the log of release 0.4 (test/fixtures/format-4) fill and change each table that the
+ * release added.
+ */
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { decodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';

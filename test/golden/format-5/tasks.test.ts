@@ -1,4 +1,6 @@
-/** The snapshot and the log of release 0.5 (test/fixtures/format-5) have its release commands and processes. */
+/**
+ * The snapshot and the log of release 0.5 (test/fixtures/format-5) have its release commands and processes.
+ */
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { decodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';

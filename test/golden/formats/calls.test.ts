@@ -1,4 +1,7 @@
-/** The queue's records of releases 0.3 and later (test/fixtures/format-*) give the calls that each release reported. */
+/**
+ * The queue's records of releases 0.3 and later (test/fixtures/format-*) give the calls that each release
+ * reported.
+ */
 import { describe, expect, it } from 'vitest';
 import { statusOf } from '../../../src/calls/status.ts';
 import {

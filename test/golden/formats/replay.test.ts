@@ -1,6 +1,6 @@
 /**
- * Old logs replay with the rules of their recorded cluster version (test/fixtures/replay-rules). Those versions are stored data, so this file
- * states them as numbers.
+ * Old logs replay with the rules of their recorded cluster version (test/fixtures/replay-rules). Those
+ * versions are stored data, so this file states them as numbers.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -30,7 +30,9 @@ const LOGS = JSON.parse(
   readFileSync(new URL('../../fixtures/replay-rules/written/logs.json', import.meta.url), 'utf8'),
 ) as Record<string, Record<number, Log>>;
 
-/** Compares the hash with that of 0.11, also for a replica that restarts from a snapshot before each entry. */
+/**
+ * Compares the hash with that of 0.11, also for a replica that restarts from a snapshot before each entry.
+ */
 function replay(rule: string, clusterVersion: number): Replayed {
   const { entries = [], stateHash } = LOGS[rule]?.[clusterVersion] ?? {};
   const state = new MetadataState();

@@ -1,4 +1,7 @@
-/** The data directories and the backup of releases 0.3 and later (test/fixtures/format-*) give the state that each release reported. */
+/**
+ * The data directories and the backup of releases 0.3 and later (test/fixtures/format-*) give the state that
+ * each release reported.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

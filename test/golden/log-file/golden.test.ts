@@ -1,6 +1,6 @@
 /**
- * A replica's directory as the first version left it. Whatever comes later must open it: see golden/wire for the rule about
- * fixtures.
+ * A replica's directory as the first version left it. Whatever comes later must open it: see golden/wire for
+ * the rule about fixtures.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

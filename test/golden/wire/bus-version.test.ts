@@ -1,4 +1,7 @@
-/** What every payload on the bus begins with, and that releases without a bus version refuse it whatever they take it for. */
+/**
+ * What every payload on the bus begins with, and that releases without a bus version refuse it whatever they
+ * take it for.
+ */
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { expect, it } from 'vitest';
 import { versionOf, withoutVersion, withVersion } from '../../../src/wire/bus-version.ts';

@@ -1,7 +1,7 @@
 /**
- * Everything that a command can say, with the first command version that knows it, counted from the first release whose replicas speak to
- * each other. Whatever is added takes the next version here and in the table of capabilities, and nothing is taken away
- * (docs/internals/adr/0015-two-versions-side-by-side.md).
+ * Everything that a command can say, with the first command version that knows it, counted from the first
+ * release whose replicas speak to each other. Whatever is added takes the next version here and in the table
+ * of capabilities, and nothing is taken away (docs/internals/adr/0015-two-versions-side-by-side.md).
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,8 +1,8 @@
 /**
- * What lies on disks and what members of different versions say to each other, as bytes written by the first version that
- * had them. A fixture is never edited: whatever comes later must read it, or a log written today is lost. A change of the
- * schema that adds a field keeps these readable; when the bytes written change with it, add a fixture beside the old one and
- * keep the old one among those that are only read.
+ * What lies on disks and what members of different versions say to each other, as bytes written by the first
+ * version that had them. A fixture is never edited: whatever comes later must read it, or a log written today
+ * is lost. A change of the schema that adds a field keeps these readable; when the bytes written change with
+ * it, add a fixture beside the old one and keep the old one among those that are only read.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';

@@ -1,4 +1,6 @@
-/** Sandboxes of one revision with Node's compile cache. Node's debug output shows whether V8 has accepted it. */
+/**
+ * Sandboxes of one revision with Node's compile cache. Node's debug output shows whether V8 has accepted it.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';

@@ -155,8 +155,8 @@ export interface Answer {
 }
 
 /**
- * On a connection that stays open, as a data plane's does: node's client ends each request with an empty write, which fails
- * once the other side has closed.
+ * On a connection that stays open, as a data plane's does: node's client ends each request with an empty
+ * write, which fails once the other side has closed.
  */
 export function open(address: string, options: RequestOptions = {}, body?: string): Promise<IncomingMessage> {
   const agent = new Agent({ keepAlive: true });

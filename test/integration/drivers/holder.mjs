@@ -1,4 +1,7 @@
-/** A worker reduced to its driver, to be killed: `node holder.mjs COMPILED DIRECTORY ARTIFACT FROM TO`, with a range of ports; speaks JSON lines. */
+/**
+ * A worker reduced to its driver, to be killed: `node holder.mjs COMPILED DIRECTORY ARTIFACT FROM TO`, with a
+ * range of ports; speaks JSON lines.
+ */
 import { pathToFileURL } from 'node:url';
 
 const [compiled, directory, artifactDir, from, to] = process.argv.slice(2);

@@ -1,4 +1,6 @@
-/** Nothing survives its worker (PD3), whatever the worker dies of. The worker here is a process of its own. */
+/**
+ * Nothing survives its worker (PD3), whatever the worker dies of. The worker here is a process of its own.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -33,7 +33,10 @@ import { missingForImages, startRegistry, type Registry } from './registry.ts';
 
 const missing = missingForImages();
 
-/** A registry that answers the first greeting, and no request for an image. It emits `asked` with each such request. */
+/**
+ * A registry that answers the first greeting, and no request for an image. It emits `asked` with each such
+ * request.
+ */
 async function silentRegistry(): Promise<{ readonly server: Server; readonly address: string }> {
   const server = createServer((request, response) => {
     if (request.url === '/v2/') response.end();

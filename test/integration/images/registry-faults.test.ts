@@ -15,7 +15,10 @@ import { missingForImages, startRegistry, type Registry } from './registry.ts';
 
 const missing = missingForImages();
 
-/** The statuses are those of https://github.com/opencontainers/distribution-spec/blob/main/spec.md#error-codes. */
+/**
+ * The statuses are those of
+ * https://github.com/opencontainers/distribution-spec/blob/main/spec.md#error-codes.
+ */
 const FAULTS = {
   'a 502': (response: ServerResponse): void => void response.writeHead(502).end('<html>not found</html>'),
   'a reset': (response: ServerResponse): void => void response.socket?.resetAndDestroy(),

@@ -1,6 +1,6 @@
 /**
- * A host and what is around it, as network namespaces that are connected to each other and to nothing else: the machine's own network has no
- * part in it. They end with the test.
+ * A host and what is around it, as network namespaces that are connected to each other and to nothing else:
+ * the machine's own network has no part in it. They end with the test.
  */
 import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -92,7 +92,10 @@ export class Machine {
     return JSON.parse(await this.launch(this.host, command)) as Place;
   }
 
-  /** Of the last {@link sandbox}: the host's `resolv.conf`, or `sandbox.conf.next`, which new jails get after a change. */
+  /**
+   * Of the last {@link sandbox}: the host's `resolv.conf`, or `sandbox.conf.next`, which new jails get after
+   * a change.
+   */
   fileOf(name: string): string {
     return join(this.#folders.at(-1) ?? '', name);
   }

@@ -1,6 +1,7 @@
 /**
- * A worker's networks in a process of their own, so that its relays are in the namespace of the test's host. Arguments: a folder with a
- * resolv.conf, and settings as JSON. It prints the command that enters one network, and ends with its stdin.
+ * A worker's networks in a process of their own, so that its relays are in the namespace of the test's host.
+ * Arguments: a folder with a resolv.conf, and settings as JSON. It prints the command that enters one
+ * network, and ends with its stdin.
  */
 import { systemClock } from '../../../dist/src/os/clock.js';
 import { prng } from '../../../dist/src/lib/prng.js';

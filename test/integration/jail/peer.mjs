@@ -1,4 +1,7 @@
-/** `serve PLACES`: says its name and who asks, until stdin ends. `ask PLACES`: prints what answers there. A place is `NAME=PROTOCOL:HOST:PORT`. */
+/**
+ * `serve PLACES`: says its name and who asks, until stdin ends. `ask PLACES`: prints what answers there. A
+ * place is `NAME=PROTOCOL:HOST:PORT`.
+ */
 import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { createConnection, createServer } from 'node:net';

@@ -1,4 +1,7 @@
-/** Services of the host that only the worker's own sockets can reach. resolved.long.test.ts has systemd-resolved. */
+/**
+ * Services of the host that only the worker's own sockets can reach. resolved.long.test.ts has
+ * systemd-resolved.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';

@@ -1,6 +1,7 @@
 /**
- * The real systemd-resolved, in namespaces of the test. It need not be installed: `apt-get download systemd-resolved` and `dpkg -x` provide
- * the program for BATON_TEST_RESOLVED, with libsystemd-shared of the same version.
+ * The real systemd-resolved, in namespaces of the test. It need not be installed: `apt-get download
+ * systemd-resolved` and `dpkg -x` provide the program for BATON_TEST_RESOLVED, with libsystemd-shared of the
+ * same version.
  */
 import { existsSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';

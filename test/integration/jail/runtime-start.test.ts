@@ -1,4 +1,7 @@
-/** Placement in a cgroup of version 2. It needs no controllers, so a host with version 1 can mount the hierarchy too. */
+/**
+ * Placement in a cgroup of version 2. It needs no controllers, so a host with version 1 can mount the
+ * hierarchy too.
+ */
 import { spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

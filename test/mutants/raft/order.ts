@@ -1,4 +1,7 @@
-/** Bugs in the order of commands. Unless it names other tests, each breaks the property of test/sim/order/play.ts. */
+/**
+ * Bugs in the order of commands. Unless it names other tests, each breaks the property of
+ * test/sim/order/play.ts.
+ */
 import type { Edit, Mutant } from '../mutant.ts';
 
 const TABLE = 'src/core/metadata/order-table.ts';

@@ -1,4 +1,6 @@
-/** Bugs between the core and the disk: what is written, when it is believed, and what a restart makes of it. */
+/**
+ * Bugs between the core and the disk: what is written, when it is believed, and what a restart makes of it.
+ */
 import type { Mutant } from '../mutant.ts';
 
 const DRIVER = 'src/control-plane/raft/raft-driver.ts';

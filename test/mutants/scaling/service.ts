@@ -1,4 +1,7 @@
-/** Bugs by which a command or a stream takes a function down. Each names the rule of test/sim/service/rules/judge.ts that it breaks. */
+/**
+ * Bugs by which a command or a stream takes a function down. Each names the rule of
+ * test/sim/service/rules/judge.ts that it breaks.
+ */
 import type { Edit, Mutant } from '../mutant.ts';
 
 const AWAITED = 'src/core/leader/sandboxes/awaited.ts';

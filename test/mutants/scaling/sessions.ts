@@ -1,4 +1,7 @@
-/** Bugs that cut long responses or end sessions. Each names the rule of chaos/verifiers/sessions.ts that it breaks in the simulator. */
+/**
+ * Bugs that cut long responses or end sessions. Each names the rule of chaos/verifiers/sessions.ts that it
+ * breaks in the simulator.
+ */
 import type { Edit, Mutant } from '../mutant.ts';
 
 const STREAMS = 'src/core/dispatch/streams.ts';

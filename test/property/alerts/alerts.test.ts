@@ -43,7 +43,8 @@ it('with any changes of leader and failed deliveries, each lasting problem is re
           expect(firing.filter(({ subject }) => !present.includes(subject))).toEqual([]);
         }
         for (const { subject, relearnMs } of problems) {
-          // Leaders that die every few seconds confirm nothing, and a problem that takes time to find needs one longer term.
+          // Leaders that die every few seconds confirm nothing, and a problem that takes time to find needs
+          // one longer term.
           if (delivery === 'leader dies') since.set(subject, timeline.nowMs);
           const visibleMs = relearnMs === 0 ? timeline.nowMs - (since.get(subject) ?? 0) : ms - relearnMs;
           if (delivery !== 'leader dies' && visibleMs > AFTER_MS + 2 * STEP_MS)
@@ -56,7 +57,8 @@ it('with any changes of leader and failed deliveries, each lasting problem is re
         const final = timeline.received.findLast(
           ({ firing, resolved }) => firing.some(isIt) || resolved.some(isIt),
         );
-        // The receiver ends with the truth, and has heard of a problem that lasted and ended while it was unreachable.
+        // The receiver ends with the truth, and has heard of a problem that lasted and ended while it was
+        // unreachable.
         expect(final?.firing.some(isIt) ?? false).toBe(last.includes(one));
         expect(final?.atMs ?? 0).toBeGreaterThanOrEqual(
           last.includes(one) ? 0 : (lasted.get(one.subject) ?? 0),

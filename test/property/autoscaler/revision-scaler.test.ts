@@ -1,4 +1,6 @@
-/** The production scaler over any history of loads, pauses, slow starts and losses, against what it promises. */
+/**
+ * The production scaler over any history of loads, pauses, slow starts and losses, against what it promises.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RevisionScaler, type ScaleDecision } from '../../../src/core/autoscaler/revision-scaler.ts';
@@ -151,7 +153,8 @@ describe('for any history', () => {
 
   it('nothing falls in panic (AS1)', () => {
     const broken = counterexample(({ before, decision }, { scaleDownDelayMs }) => {
-      // As published, the delay is applied to what panic wants: what it had kept from before ends in its own time.
+      // As published, the delay is applied to what panic wants: what it had kept from before ends in its own
+      // time.
       if (before === undefined || scaleDownDelayMs > 0) return true;
       return !panics(before) || !panics(decision) || decision.desired >= before.desired;
     });
@@ -216,7 +219,10 @@ interface Published {
 /** Changes fall on decisions: theirs counts the second in which a load ended as an idle one. */
 const cycles = (least: number, most: number): fc.Arbitrary<number> => fc.integer({ min: least, max: most });
 
-/** Pauses are shorter than any stable window but for the last: after zero, ours does not average with the silence. */
+/**
+ * Pauses are shorter than any stable window but for the last: after zero, ours does not average with the
+ * silence.
+ */
 function partsOf(mayIdle: boolean): fc.Arbitrary<Part[]> {
   const busy = fc.record({ cycles: cycles(1, 40), load: fc.constantFrom(1, 5, 12, 30, 31, 75, 160, 400) });
   const pause = fc.record({ cycles: cycles(0, mayIdle ? 25 : 0), load: fc.constant(0) });

@@ -1,4 +1,7 @@
-/** Thousands of callers that leave at drawn moments, through one data plane, to functions with and without a limit. */
+/**
+ * Thousands of callers that leave at drawn moments, through one data plane, to functions with and without a
+ * limit.
+ */
 import { prng } from '../../../src/lib/prng.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { liveParts } from '../../unit/proxy/live-plane.ts';

@@ -6,7 +6,9 @@ import { patience, pick, wish, type Patience } from './draw.ts';
 /** Between the last that a caller reads and its end. */
 const PAUSE_MS = 5;
 const BODY = 'x'.repeat(40_000);
-/** A download waits for its response, so some callers leave in the middle of one however slow the machine is. */
+/**
+ * A download waits for its response, so some callers leave in the middle of one however slow the machine is.
+ */
 const UNTIL_RESPONSE: Patience = { ms: 60_000, bytes: 1 };
 
 const get = (host: string, path: string): string => `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`;

@@ -1,4 +1,7 @@
-/** `npm run test:callers -- [--callers 10000] [--seed N]`: more callers that leave than in the gate, and what remains of them. */
+/**
+ * `npm run test:callers -- [--callers 10000] [--seed N]`: more callers that leave than in the gate, and what
+ * remains of them.
+ */
 import { Flags } from '../../setup/flags.ts';
 import { leave } from './leave.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Functions that do what their path says, `/wait/bytes/reads`: after how many milliseconds they answer, with how many bytes, and whether they
- * read the request's body first. With `never` they answer nobody. Like all well-behaved functions they stop when their caller has left.
+ * Functions that do what their path says, `/wait/bytes/reads`: after how many milliseconds they answer, with
+ * how many bytes, and whether they read the request's body first. With `never` they answer nobody. Like all
+ * well-behaved functions they stop when their caller has left.
  */
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -69,7 +70,10 @@ class Work {
   }
 }
 
-/** By HTTP/1.1, with the server that JavaScript functions have. Those who ask for another protocol hear the echo of what they say. */
+/**
+ * By HTTP/1.1, with the server that JavaScript functions have. Those who ask for another protocol hear the
+ * echo of what they say.
+ */
 export async function serveHttp(isLimited: boolean): Promise<Sandbox> {
   const work = new Work();
   const onRequest = (incoming: IncomingMessage, response: ServerResponse): void => {

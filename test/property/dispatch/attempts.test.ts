@@ -9,7 +9,10 @@ const UNSENT: readonly Failure[] = ['refused', 'recalled', 'unsent', 'not-owner'
 const SENT: readonly Failure[] = ['lost', 'exited', 'peer-lost', 'timeout', 'protocol'];
 const VERDICTS = ['suspect', 'unreachable', 'sound'] as const;
 
-/** A ticket as the world sees it. A canceled one still produces events, as after a postponed effect or at an outlier. */
+/**
+ * A ticket as the world sees it. A canceled one still produces events, as after a postponed effect or at an
+ * outlier.
+ */
 interface Place {
   at: 'queue' | 'slot' | 'wire' | 'closing' | 'nowhere';
   isCanceled: boolean;
@@ -20,7 +23,10 @@ class World {
   readonly seen = new Set<string>();
   answers = 0;
   hasLeft = false;
-  /** Sends that a sandbox may have received. Each may run until its sandbox exits, whatever became of its connection. */
+  /**
+   * Sends that a sandbox may have received. Each may run until its sandbox exits, whatever became of its
+   * connection.
+   */
   #runs = 0;
   #exits = 0;
   readonly #method: MethodKind;

@@ -1,6 +1,7 @@
 /**
- * Random histories of deployments, endpoints, requests, refusals, aborts and time against a reference that keeps plain lists. What must hold after
- * every step: DI1 to DI5 of revision-dispatch.ts, RT1 and RT2 of routes.ts, and each request ends exactly once.
+ * Random histories of deployments, endpoints, requests, refusals, aborts and time against a reference that
+ * keeps plain lists. What must hold after every step: DI1 to DI5 of revision-dispatch.ts, RT1 and RT2 of
+ * routes.ts, and each request ends exactly once.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

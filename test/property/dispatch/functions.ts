@@ -1,6 +1,6 @@
 /**
- * The functions of a random history: a leader that deploys, rolls back and deletes, a data plane's copy of that, and a plain reference for which
- * routes a request may follow.
+ * The functions of a random history: a leader that deploys, rolls back and deletes, a data plane's copy of
+ * that, and a plain reference for which routes a request may follow.
  */
 import { ok } from 'node:assert/strict';
 import type { Dispatcher } from '../../../src/core/dispatch/dispatcher.ts';

@@ -1,6 +1,6 @@
 /**
- * The numbered commands of leaders that follow one another, to a worker that is restarted now and then: both ends are those of
- * production, and everything that was ever sent may come at any time, and again (R3, R4).
+ * The numbered commands of leaders that follow one another, to a worker that is restarted now and then: both
+ * ends are those of production, and everything that was ever sent may come at any time, and again (R3, R4).
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -206,7 +206,10 @@ class World {
     this.highest = this.stored;
   }
 
-  /** As the leader does: a session for the latest incarnation that it has heard of, acknowledged under its own fence alone. */
+  /**
+   * As the leader does: a session for the latest incarnation that it has heard of, acknowledged under its own
+   * fence alone.
+   */
   hear(report: WorkerHeartbeat | undefined): void {
     const { leader } = this;
     if (report === undefined) return;

@@ -1,4 +1,7 @@
-/** A late, repeated or wrong message is an operating error: it trips no assertion of the leader, and breaks none of its indexes. */
+/**
+ * A late, repeated or wrong message is an operating error: it trips no assertion of the leader, and breaks
+ * none of its indexes.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';

@@ -1,4 +1,7 @@
-/** `npm run test:http -- [--requests 10000000] [--seed N]`: many more drawn requests than in the gate, read by the parser and by the reference. */
+/**
+ * `npm run test:http -- [--requests 10000000] [--seed N]`: many more drawn requests than in the gate, read by
+ * the parser and by the reference.
+ */
 import { Flags } from '../../setup/flags.ts';
 import { compare } from './compare.ts';
 

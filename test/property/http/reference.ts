@@ -1,6 +1,6 @@
 /**
- * HTTP/1 read slowly and obviously: a whole text, line by line, by regular expressions. What the production parser makes of the same bytes
- * has to be the same.
+ * HTTP/1 read slowly and obviously: a whole text, line by line, by regular expressions. What the production
+ * parser makes of the same bytes has to be the same.
  */
 import { METHODS } from 'node:http';
 

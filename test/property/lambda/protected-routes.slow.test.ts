@@ -1,4 +1,7 @@
-/** Generated projects pass through the import, the gateway's router and the handler's router. A model of API Gateway judges the results. */
+/**
+ * Generated projects pass through the import, the gateway's router and the handler's router. A model of API
+ * Gateway judges the results.
+ */
 import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Generates Lambda projects: their routes as AWS would have them, and files that state them in ways that baton may not know. */
+/**
+ * Generates Lambda projects: their routes as AWS would have them, and files that state them in ways that
+ * baton may not know.
+ */
 import fc from 'fast-check';
 
 export interface Route {

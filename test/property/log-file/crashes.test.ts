@@ -1,7 +1,7 @@
 /**
- * The log store on a drive that loses power: histories of saves that overlap, snapshots, syncs that fail and crashes at any moment,
- * with a page cache that survives a killed process and not a dead machine. The witness of the simulator knows what was called
- * durable.
+ * The log store on a drive that loses power: histories of saves that overlap, snapshots, syncs that fail and
+ * crashes at any moment, with a page cache that survives a killed process and not a dead machine. The witness
+ * of the simulator knows what was called durable.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

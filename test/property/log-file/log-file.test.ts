@@ -1,6 +1,7 @@
 /**
- * Random histories of what Raft does to its store, with crashes in between, against a list that is right by its simplicity.
- * A crash leaves the files as they are, and perhaps the beginning of a record that nobody was told of.
+ * Random histories of what Raft does to its store, with crashes in between, against a list that is right by
+ * its simplicity. A crash leaves the files as they are, and perhaps the beginning of a record that nobody was
+ * told of.
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -93,7 +94,10 @@ class Replica {
     this.vote = vote;
   }
 
-  /** The beginning of a record that was never acknowledged: zeros where its data had not arrived, or half a header. */
+  /**
+   * The beginning of a record that was never acknowledged: zeros where its data had not arrived, or half a
+   * header.
+   */
   #tear(bytes: number): void {
     const segments = [...filesOf(this.directory).keys()].filter((name) => name.startsWith('log-'));
     const last = Math.max(...segments.map((name) => Number(name.slice(4))));

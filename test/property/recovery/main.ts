@@ -1,12 +1,13 @@
 /**
- * `npm run test:recovery -- --runs 5000 [--roles N] [--seed N] [--json FILE]`: the properties of lazy reconstruction (recovery.test.ts) over histories of
- * forty steps and more, each with a failover. The production cores play every history, the production roles one in N (20; 1 is all); a
- * counterexample is cut down to what it needs and told as a script.
+ * `npm run test:recovery -- --runs 5000 [--roles N] [--seed N] [--json FILE]`: the properties of lazy
+ * reconstruction (recovery.test.ts) over histories of forty steps and more, each with a failover. The
+ * production cores play every history, the production roles one in N (20; 1 is all); a counterexample is cut
+ * down to what it needs and told as a script.
  *
- * One history in six fails over between every two commands, and a history without a change of leader fails as vacuous. The roles are
- * checked from outside: on the bus, in the workers' files and in responses. The JSON has a failure as `counterexample`; regressions.test.ts
- * and role-regressions.slow.test.ts keep the ones that were found. The last line, on stderr, has the verdict and the command that repeats a
- * failure.
+ * One history in six fails over between every two commands, and a history without a change of leader fails as
+ * vacuous. The roles are checked from outside: on the bus, in the workers' files and in responses. The JSON
+ * has a failure as `counterexample`; regressions.test.ts and role-regressions.slow.test.ts keep the ones that
+ * were found. The last line, on stderr, has the verdict and the command that repeats a failure.
  */
 import { writeFileSync } from 'node:fs';
 import fc from 'fast-check';

@@ -1,14 +1,17 @@
 /**
- * What lies between the members of the model cluster. Every pair can be parted, each way by itself; every member has a
- * connection to the bus that can be cut silently, and weather of its own, for all that it sends and receives or for one kind of
- * message; and the bus as a whole can be away.
+ * What lies between the members of the model cluster. Every pair can be parted, each way by itself; every
+ * member has a connection to the bus that can be cut silently, and weather of its own, for all that it sends
+ * and receives or for one kind of message; and the bus as a whole can be away.
  */
 import { unreachable } from '../../../src/lib/assert.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
 import type { EventQueue } from '../../sim/event-queue.ts';
 import type { Fate } from '../../sim/sim-bus.ts';
 
-/** `lossy` loses a third; `slow` delays, in order; `unordered` delays each as it likes; `repeating` delivers again, later. */
+/**
+ * `lossy` loses a third; `slow` delays, in order; `unordered` delays each as it likes; `repeating` delivers
+ * again, later.
+ */
 export type Weather = 'clear' | 'lossy' | 'slow' | 'unordered' | 'repeating';
 
 export const STREAMS = [
@@ -121,7 +124,10 @@ export class Network {
     }
   }
 
-  /** Whether a probe from one to the other comes back: the server answers for those who are not there, and for them alone. */
+  /**
+   * Whether a probe from one to the other comes back: the server answers for those who are not there, and for
+   * them alone.
+   */
   isCut(from: string, to: string): boolean {
     const isPairCut = this.#parted.has(`${from}>${to}`) || this.#parted.has(`${to}>${from}`);
     return !this.hasBus || isPairCut || this.#member(from).cut.size > 0 || this.#member(to).cut.size > 0;

@@ -21,7 +21,10 @@ export function* play<T>(cluster: TestCluster<T>, { steps }: History): Generator
   }
 }
 
-/** Its faults may have left nobody who could lead: a run without a failover shows nothing, so it ends them a little earlier. */
+/**
+ * Its faults may have left nobody who could lead: a run without a failover shows nothing, so it ends them a
+ * little earlier.
+ */
 export function* demandFailover<T>(cluster: TestCluster<T>): Generator<T, void, void> {
   if (cluster.failovers > 0) return;
   cluster.endFaults();

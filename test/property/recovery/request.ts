@@ -58,7 +58,10 @@ export class Request {
   }
 }
 
-/** Of a revision by itself a caller may hear that it is not there: whether that is so is judged elsewhere (R5). */
+/**
+ * Of a revision by itself a caller may hear that it is not there: whether that is so is judged elsewhere
+ * (R5).
+ */
 export function hasFailed({ address, outcome }: Request): boolean {
   const isAbsent = outcome === 'unknown-function' && splitAddress(address) !== undefined;
   return outcome !== 'ok' && !isAbsent;

@@ -1,4 +1,7 @@
-/** Histories that failed when the roles played them. Each is reduced to its cause, and played with several timings. */
+/**
+ * Histories that failed when the roles played them. Each is reduced to its cause, and played with several
+ * timings.
+ */
 import { expect, test } from 'vitest';
 import type { History } from './histories/generators.ts';
 import { playByRoles } from './roles/role-run.ts';

@@ -1,6 +1,6 @@
 /**
- * The histories of recovery.test.ts, played by the production roles in the simulator's world: a few, and what shows that a broken promise
- * would be noticed there.
+ * The histories of recovery.test.ts, played by the production roles in the simulator's world: a few, and what
+ * shows that a broken promise would be noticed there.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

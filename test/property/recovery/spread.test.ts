@@ -1,4 +1,7 @@
-/** Once faults have stopped, and another host has room, no revision with a minimum of two or more stays on one host. */
+/**
+ * Once faults have stopped, and another host has room, no revision with a minimum of two or more stays on one
+ * host.
+ */
 import { expect, test } from 'vitest';
 import { Cluster } from './model/cluster.ts';
 import { FUNCTIONS } from './histories/function-names.ts';

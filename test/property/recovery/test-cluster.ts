@@ -29,7 +29,10 @@ export interface ClusterSize {
   readonly servers: number;
 }
 
-/** How a leader goes. `cut off`: from the other replicas alone, for a second. `handed over`: as it does when it is stopped. */
+/**
+ * How a leader goes. `cut off`: from the other replicas alone, for a second. `handed over`: as it does when
+ * it is stopped.
+ */
 export type Departure = 'dead' | 'frozen' | 'cut off' | 'handed over';
 
 export interface Members {
@@ -38,7 +41,9 @@ export interface Members {
   readonly dataPlaneIds: readonly DataPlaneId[];
 }
 
-/** `T`: what a call returns that takes virtual time; nothing, or a promise of nothing. Broken promises throw. */
+/**
+ * `T`: what a call returns that takes virtual time; nothing, or a promise of nothing. Broken promises throw.
+ */
 export interface TestCluster<T> extends Members {
   readonly nowMs: number;
   readonly network: Network;
@@ -54,14 +59,18 @@ export interface TestCluster<T> extends Members {
   clusterState(): ClusterState;
 
   /**
-   * Another leader than the present one acts when this is over, unless the bus is away for longer than that takes. The other
-   * replicas are made fit to elect it; `leaderlessMs` is how long they hear nothing of one another.
+   * Another leader than the present one acts when this is over, unless the bus is away for longer than that
+   * takes. The other replicas are made fit to elect it; `leaderlessMs` is how long they hear nothing of one
+   * another.
    */
   failOver(how: Departure, leaderlessMs: number): T;
   startReplica(id: ReplicaId): void;
   killReplica(id: ReplicaId, how: 'dead' | 'frozen'): void;
   restartControlPlane(afterMs: number): void;
-  /** SIGCONT for every leader of old: each takes itself for the leader for a moment, and says all that it has to say. */
+  /**
+   * SIGCONT for every leader of old: each takes itself for the leader for a moment, and says all that it has
+   * to say.
+   */
   wakeZombies(): void;
   /** The connection of the leader that everything but Raft goes over. */
   leaderLosesBus(ms: number): void;

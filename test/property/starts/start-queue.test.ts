@@ -22,7 +22,10 @@ const scenes = (leastCallers: number): fc.Arbitrary<Scene> =>
     ends: fc.array(fc.nat(), { minLength: 1 }),
   });
 
-/** The number of starts that begin before the victim's first one. @param later the functions that queue behind it */
+/**
+ * The number of starts that begin before the victim's first one.
+ * @param later the functions that queue behind it
+ */
 function startsBefore({ cores, earlier, flood, ends }: Scene, victimsCallers: number, later = 0): number {
   const queue = new StartQueue(cores, () => 0);
   const starts = new Map<string, Start>();

@@ -1,4 +1,7 @@
-/** The database of all simulated functions. It may refuse a host's connections, or drop them, while the host itself responds. */
+/**
+ * The database of all simulated functions. It may refuse a host's connections, or drop them, while the host
+ * itself responds.
+ */
 import type { Scripted } from '../sim-http.ts';
 import type { World } from '../world.ts';
 
@@ -18,7 +21,10 @@ const RESPONSES: Readonly<Record<DatabaseFault, Scripted>> = {
   hanging: { takesMs: 3_600_000, mayTimeOut: true },
 };
 
-/** Requests to `/db` use it. So do all commands, and functions named `eager…` while they load. `/error` always fails, and `/slow` takes 8 s. */
+/**
+ * Requests to `/db` use it. So do all commands, and functions named `eager…` while they load. `/error` always
+ * fails, and `/slow` takes 8 s.
+ */
 export class SimDatabase {
   /** By worker. */
   readonly faults: Map<string, DatabaseFault> = new Map();

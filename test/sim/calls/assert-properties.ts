@@ -1,7 +1,10 @@
 import { expect } from 'vitest';
 import { simulateCalls } from './faults.ts';
 
-/** Each seed must keep the properties of witness.ts, and together they must have met every final state and a takeover. */
+/**
+ * Each seed must keep the properties of witness.ts, and together they must have met every final state and a
+ * takeover.
+ */
 export async function assertProperties(firstSeed: number, seeds: number): Promise<void> {
   const states = new Set<string>();
   let takeovers = 0;

@@ -1,4 +1,7 @@
-/** The behaviour of asynchronous calls (docs/functions/jobs.md#asynchronous-calls), in a simulated cluster without random faults. */
+/**
+ * The behaviour of asynchronous calls (docs/functions/jobs.md#asynchronous-calls), in a simulated cluster
+ * without random faults.
+ */
 import { expect, it } from 'vitest';
 import { RESULT_NOT_KEPT } from '../../../src/core/model/call.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';

@@ -1,4 +1,7 @@
-/** One host at a time has a clock that is minutes to weeks off, in either direction, also across its restart and a change of leader. */
+/**
+ * One host at a time has a clock that is minutes to weeks off, in either direction, also across its restart
+ * and a change of leader.
+ */
 import { expect } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import { prng } from '../../../src/lib/prng.ts';
@@ -66,10 +69,12 @@ async function restart(cluster: CallCluster, host: string): Promise<void> {
 async function expectTimelyWork(cluster: CallCluster): Promise<void> {
   const { world, arrivals } = cluster;
   const dueMs = world.nowMs + DELAY_MS;
-  // A single replica carries the other hosts' time from one report to the next, on a monotonic clock that drifts.
+  // A single replica carries the other hosts' time from one report to the next, on a monotonic clock that
+  // drifts.
   const driftMs =
     world.replicas.length > 1 ? 0 : (limits.processInfoMs * world.options.timing.driftPerMille) / 1_000;
-  // A host with a wrong clock learns the time through two messages: a replica's to the leader, and the leader's beacon.
+  // A host with a wrong clock learns the time through two messages: a replica's to the leader, and the
+  // leader's beacon.
   const { baseMs, outlierMs } = world.options.delays;
   const lagMs = 2 * (baseMs + outlierMs);
   const headers = { 'x-baton-delay': `${DELAY_MS}ms` };

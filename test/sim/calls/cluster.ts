@@ -1,4 +1,7 @@
-/** A simulated cluster with a call store, as its users reach it. A call's header `x-plan` scripts the function's responses. */
+/**
+ * A simulated cluster with a call store, as its users reach it. A call's header `x-plan` scripts the
+ * function's responses.
+ */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
 import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';

@@ -1,4 +1,7 @@
-/** Asynchronous calls under faults: one seed draws the calls, and the kills of leaders, data planes, workers and the store. */
+/**
+ * Asynchronous calls under faults: one seed draws the calls, and the kills of leaders, data planes, workers
+ * and the store.
+ */
 import { explain } from '../../../src/lib/errors.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
 import { CallCluster, locationOf, type Plan, type Status } from './cluster.ts';

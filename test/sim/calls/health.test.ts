@@ -1,4 +1,7 @@
-/** Failures of the call store that reads do not show. test/e2e/health.long.test.ts causes them on real servers. */
+/**
+ * Failures of the call store that reads do not show. test/e2e/health.long.test.ts causes them on real
+ * servers.
+ */
 import { expect, it } from 'vitest';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import type { RecordWrite } from '../../../src/ports/call-store.ts';

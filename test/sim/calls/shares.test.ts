@@ -1,4 +1,7 @@
-/** One function cannot take the queue from the others, and commands free its room (docs/operate/repairs.md#a-full-queue). */
+/**
+ * One function cannot take the queue from the others, and commands free its room
+ * (docs/operate/repairs.md#a-full-queue).
+ */
 import { expect, it } from 'vitest';
 import type { FunctionUsage } from '../../../src/api/client/client.ts';
 import { CallCluster, locationOf, type Sent } from './cluster.ts';

@@ -33,7 +33,10 @@ class Waiting extends CallCluster {
     return JSON.parse(text) as Status;
   }
 
-  /** The reads of the store, one after another, that fit between the write of a call's end and the response to its waiting caller. */
+  /**
+   * The reads of the store, one after another, that fit between the write of a call's end and the response to
+   * its waiting caller.
+   */
   async roundTripsLate(sent: Sent, meanwhile?: (id: string) => Promise<unknown>): Promise<number> {
     const ended = new Promise<void>((resolve) => (this.#onEnd = resolve));
     const id = await this.submit('job', sent);

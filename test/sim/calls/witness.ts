@@ -1,5 +1,6 @@
 /**
- * The properties of asynchronous calls, checked against every write to the store and every request that a sandbox receives.
+ * The properties of asynchronous calls, checked against every write to the store and every request that a
+ * sandbox receives.
  *
  *   ENDS-ONCE   a call that got a 202 ends in exactly one final state;
  *   EXPLAINED   an attempt is taken over only after a fault of the data plane that ran it;

@@ -1,4 +1,6 @@
-/** A simulated cluster of several hosts. Host n has worker n and data plane n, and the first ones a replica. */
+/**
+ * A simulated cluster of several hosts. Host n has worker n and data plane n, and the first ones a replica.
+ */
 import { expect } from 'vitest';
 import { CallCluster } from '../calls/cluster.ts';
 import type { SimDataPlane, SimReplica, SimWorker } from '../members.ts';

@@ -1,4 +1,7 @@
-/** The removal of dead ephemeral hosts, by the real leader. Hosts join through its API, and their agents only poll. */
+/**
+ * The removal of dead ephemeral hosts, by the real leader. Hosts join through its API, and their agents only
+ * poll.
+ */
 import { assert, expect, it } from 'vitest';
 import type { HostsBackend } from '../../../src/api/server/hosts-backend.ts';
 import { ROOT } from '../../../src/core/model/cluster/token.ts';

@@ -1,4 +1,7 @@
-/** WL3: the workers of a lost zone are replaced within seconds, and those that only the leader has lost are not. */
+/**
+ * WL3: the workers of a lost zone are replaced within seconds, and those that only the leader has lost are
+ * not.
+ */
 import { expect, it } from 'vitest';
 import { HostsCluster, numberOf } from './cluster.ts';
 

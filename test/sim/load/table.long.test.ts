@@ -1,4 +1,7 @@
-/** The whole table: each workload with all controllers, and without each of them. It prints the runs that differ. */
+/**
+ * The whole table: each workload with all controllers, and without each of them. It prints the runs that
+ * differ.
+ */
 import { expect, it } from 'vitest';
 import { CONTROLLERS, harmed, measure, textOf } from './table.ts';
 import { WORKLOADS } from './workloads.ts';

@@ -1,4 +1,7 @@
-/** Runs a workload with all controllers, or without one, and measures what its callers get. Only tests have these switches. */
+/**
+ * Runs a workload with all controllers, or without one, and measures what its callers get. Only tests have
+ * these switches.
+ */
 import { vi, type MockInstance } from 'vitest';
 import { CpuScale } from '../../../src/core/autoscaler/cpu-scale.ts';
 import { QueueOrder } from '../../../src/core/dispatch/queue-order.ts';
@@ -101,7 +104,10 @@ export async function measure(name: string, without?: string): Promise<Outcome[]
   return outcomes;
 }
 
-/** The kinds of callers who have a further failure in the first run, or a p99 that is longer by more than half. */
+/**
+ * The kinds of callers who have a further failure in the first run, or a p99 that is longer by more than
+ * half.
+ */
 export function harmed(run: readonly Outcome[], other: readonly Outcome[]): string[] {
   const isWorse = (one: Outcome, { failed, p99Ms }: Outcome = one): boolean =>
     one.failed > failed || (one.failed === failed && one.p99Ms > 1.5 * p99Ms);

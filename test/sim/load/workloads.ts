@@ -1,10 +1,16 @@
-/** The rows of the table of workloads. Ordinary ones run well without any controller; the others are real overloads. */
+/**
+ * The rows of the table of workloads. Ordinary ones run well without any controller; the others are real
+ * overloads.
+ */
 import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
 import { IMPATIENT, type Caller, type Hardware, type Shop } from './shop.ts';
 
 export interface Workload extends Hardware {
   readonly isOverload?: true;
-  /** A named exception to the rule that no controller harms an ordinary load. The table fails if it no longer applies. */
+  /**
+   * A named exception to the rule that no controller harms an ordinary load. The table fails if it no longer
+   * applies.
+   */
   readonly knownHarm?: readonly string[];
   /** Of the function `shop`. */
   readonly keys: Partial<WrittenDocument>;
@@ -70,7 +76,10 @@ function slowBackend(closedPages: number): Workload {
   };
 }
 
-/** Three saves wait behind an export, while the editor's other page is reloaded. The first save shows their order. */
+/**
+ * Three saves wait behind an export, while the editor's other page is reloaded. The first save shows their
+ * order.
+ */
 function reloads(count: number, patienceMs: number): Workload {
   return {
     keys: { max: 1 },
@@ -104,7 +113,8 @@ function retriedBurst(keys: Partial<WrittenDocument>, cpuMs = 100, seconds = 10)
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'pages beside uploads': uploading(6),
-  // The uploads occupy all of the small scale, and end too often to count as long requests. So pages queue behind them.
+  // The uploads occupy all of the small scale, and end too often to count as long requests. So pages queue
+  // behind them.
   'pages beside 12 uploads': { knownHarm: ['held starts harms the pages'], ...uploading(12) },
   'pages beside 4 reports': reports(4, 15_000),
   'pages beside 12 reports': reports(12, 6_000),

@@ -1,4 +1,6 @@
-/** Two operators who add, remove and replace replicas at the same time, and a client that uploads artifacts. */
+/**
+ * Two operators who add, remove and replace replicas at the same time, and a client that uploads artifacts.
+ */
 import type { ReplicaChange } from '../../../src/api/server/backend.ts';
 import type { ControlPlane } from '../../../src/control-plane/control-plane.ts';
 import { votersOf } from '../../../src/core/raft/membership.ts';
@@ -139,7 +141,9 @@ export class Operator {
     );
   }
 
-  /** Whether a majority with votes remains without this replica, also after the changes that are under way. */
+  /**
+   * Whether a majority with votes remains without this replica, also after the changes that are under way.
+   */
   mayLose(replica: SimReplica): boolean {
     const { replicas } = this.#world;
     const status = this.#world.leader()?.controlPlane?.raft();

@@ -1,4 +1,7 @@
-/** One run in which the membership changes: faults, then healing, then a period in which all removed replicas run again. */
+/**
+ * One run in which the membership changes: faults, then healing, then a period in which all removed replicas
+ * run again.
+ */
 import { votersOf } from '../../../src/core/raft/membership.ts';
 import type { SimReplica } from '../members.ts';
 import type { Nemesis } from '../nemesis.ts';
@@ -115,7 +118,10 @@ function disagreement(world: World, { members }: Operator): string | undefined {
   return undefined;
 }
 
-/** They cause no election, and each that knows a present voter stops. One election may come from a delayed heartbeat. */
+/**
+ * They cause no election, and each that knows a present voter stops. One election may come from a delayed
+ * heartbeat.
+ */
 async function restartRemoved(world: World, oracles: Oracles, { members }: Operator): Promise<void> {
   const ids: readonly string[] = world.leader()?.controlPlane?.replicas.removed() ?? [];
   const removed = world.replicas.filter(({ id }) => ids.includes(id));

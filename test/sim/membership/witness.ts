@@ -1,4 +1,7 @@
-/** Checks the leader's rules for a change in the messages that it sends, and each committed membership against the previous one. */
+/**
+ * Checks the leader's rules for a change in the messages that it sends, and each committed membership against
+ * the previous one.
+ */
 import { votersOf, type Membership } from '../../../src/core/raft/membership.ts';
 import type { RaftMessage } from '../../../src/core/raft/types.ts';
 import type { Digest } from '../../../src/lib/ids.ts';
@@ -31,7 +34,9 @@ export class MembershipWitness {
     this.counts[kind] = (this.counts[kind] ?? 0) + by;
   }
 
-  /** A single voter commits without a message, so this is also called for each write, and before each check. */
+  /**
+   * A single voter commits without a message, so this is also called for each write, and before each check.
+   */
   observe({ id, process, controlPlane }: SimReplica): void {
     if (process?.alive !== true || controlPlane?.isReady() !== true) return;
     const { committedMembership, commit } = controlPlane.raft();

@@ -1,4 +1,7 @@
-/** Commands that change one function, with the requests that the command line, or a client of the API, makes for them. */
+/**
+ * Commands that change one function, with the requests that the command line, or a client of the API, makes
+ * for them.
+ */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
 import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
@@ -19,7 +22,10 @@ const REFUSALS = new Set(['conflict', 'not-found', 'trial-failed']);
 
 export type Access = 'public' | 'key';
 
-/** A project file. The version `exits` does not start. A release command is `migrate VERSION MILLISECONDS EXIT-STATUS`. */
+/**
+ * A project file. The version `exits` does not start. A release command is `migrate VERSION MILLISECONDS
+ * EXIT-STATUS`.
+ */
 export interface Code extends Partial<WrittenDocument> {
   readonly env: { readonly VERSION: string };
   readonly access?: Access;
@@ -37,7 +43,10 @@ export type Intent =
   /** Reads the function through the API, and writes it back, perhaps with another `maxBody`. */
   | { readonly kind: 'write'; readonly maxBody: number | undefined };
 
-/** `open`: its client does not know whether it has taken effect, or will. `unstarted`: it is stored, but its revision did not start. */
+/**
+ * `open`: its client does not know whether it has taken effect, or will. `unstarted`: it is stored, but its
+ * revision did not start.
+ */
 export type Outcome = 'succeeded' | 'overtaken' | 'failed' | 'canceled' | 'unstarted' | 'open';
 
 type Common = { readonly begunAt: number | undefined; readonly requestId: string };
@@ -82,7 +91,10 @@ export class Command {
     return `${this.id} ${this.name} ${JSON.stringify(this.intent)}`;
   }
 
-  /** The client sends no further request. Unless it is killed, it first stops its release command, or cancels its deployment. */
+  /**
+   * The client sends no further request. Unless it is killed, it first stops its release command, or cancels
+   * its deployment.
+   */
   cancel(isKilled: boolean): void {
     if (!isKilled && this.outcome === undefined)
       this.#interrupted = this.#interrupt?.().catch(() => undefined);

@@ -1,10 +1,13 @@
 /**
- * Rounds of overlapping commands for one function, while leaders are killed: deployments, reverts, rollbacks, deletions, edits of access
- * and writes through the API. Some fail, some choose code that does not start, and some are interrupted. Some rounds concern a preview.
+ * Rounds of overlapping commands for one function, while leaders are killed: deployments, reverts, rollbacks,
+ * deletions, edits of access and writes through the API. Some fail, some choose code that does not start, and
+ * some are interrupted. Some rounds concern a preview.
  *
- *   LATEST  after each round, the code and each setting are those of the latest-begun command that has chosen them, or of a later one whose
- *           outcome is open. Callers get that code, and a preview has the secret that came with it;
- *   FAIR    a command is refused as overtaken only if a later one has chosen a value that it would change, and has succeeded or is open;
+ *   LATEST  after each round, the code and each setting are those of the latest-begun command that has chosen
+ *           them, or of a later one whose outcome is open. Callers get that code, and a preview has the
+ *           secret that came with it;
+ *   FAIR    a command is refused as overtaken only if a later one has chosen a value that it would change,
+ *           and has succeeded or is open;
  *   EARLY   a release command does not run if its deployment was overtaken before it asked for it;
  *   ROOM    a rollback never fails for lack of room: each revision fits in place of any other.
  */

@@ -16,7 +16,9 @@ export interface State {
   readonly maxBody: number;
 }
 
-/** The values that the command sets if it takes effect. A deletion leaves the defaults to the next deployment. */
+/**
+ * The values that the command sets if it takes effect. A deletion leaves the defaults to the next deployment.
+ */
 function valuesOf({ intent, revision, access }: Command): Partial<Record<Value, unknown>> {
   switch (intent.kind) {
     case 'deploy':
@@ -42,7 +44,10 @@ const mayHaveSucceeded = ({ outcome }: Command): boolean => outcome === 'succeed
 const mayBeStored = (command: Command): boolean =>
   mayHaveSucceeded(command) || command.outcome === 'unstarted';
 
-/** Whether the command has chosen the value beyond doubt. A deployment of the serving code may have been an edit of access rules. */
+/**
+ * Whether the command has chosen the value beyond doubt. A deployment of the serving code may have been an
+ * edit of access rules.
+ */
 function hasChosen(command: Command, value: Value): boolean {
   if (command.outcome !== 'succeeded' || valuesOf(command)[value] === undefined || isBroken(command))
     return false;
@@ -57,7 +62,10 @@ export function winnersOver(commands: readonly Command[], command: Command, valu
   return commands.filter((other) => other.sentMs > begunMs && hasChosen(other, value));
 }
 
-/** LATEST. @returns the commands that may have the last word on a value, if the state has none of their values */
+/**
+ * LATEST.
+ * @returns the commands that may have the last word on a value, if the state has none of their values
+ */
 export function missedCommands(
   commands: readonly Command[],
   state: State,

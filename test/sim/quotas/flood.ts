@@ -51,7 +51,8 @@ export async function floodOverFailovers(seed: number, failovers: number): Promi
     }
     for (let left = failovers; left > 0; left--) {
       await cluster.until('a leader', () => world.leader());
-      // Some leaders are killed before they have reconstructed their state, or while they move a sandbox to the other function.
+      // Some leaders are killed before they have reconstructed their state, or while they move a sandbox to
+      // the other function.
       await cluster.sleep(random.float() * 4_000);
       world.leader()?.process?.kill();
       await cluster.sleep(500);

@@ -1,6 +1,7 @@
 /**
- * Seeds that reproduce a bug which is fixed. A seed's history changes with the roles and the faults, so each bug comes with an edit that
- * plants it again, and regressions.long.test.ts checks that the seed still finds it.
+ * Seeds that reproduce a bug which is fixed. A seed's history changes with the roles and the faults, so each
+ * bug comes with an edit that plants it again, and regressions.long.test.ts checks that the seed still finds
+ * it.
  */
 import type { Edit } from '../../mutants/mutant.ts';
 import type { Length } from '../options.ts';

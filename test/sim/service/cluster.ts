@@ -1,4 +1,7 @@
-/** The simulated cluster of a scenario, with the programs of its functions and its faults. It records both in the history. */
+/**
+ * The simulated cluster of a scenario, with the programs of its functions and its faults. It records both in
+ * the history.
+ */
 import type { WrittenDocument } from '../../../src/api/resources/documents/spec.ts';
 import { headerOf } from '../../../src/data-plane/http/headers.ts';
 import type { HeaderList } from '../../../src/ports/http-front.ts';

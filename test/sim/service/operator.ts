@@ -1,4 +1,7 @@
-/** The operator of one function. It records its commands, and the code that they have chosen, in the function's history. */
+/**
+ * The operator of one function. It records its commands, and the code that they have chosen, in the
+ * function's history.
+ */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
 import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain, isBatonError, isTransient } from '../../../src/lib/errors.ts';
@@ -40,7 +43,9 @@ export class Operator {
     await this.#readChoice();
   }
 
-  /** Changes of secrets never overlap each other, so that the last one's value is known to be the stored one. */
+  /**
+   * Changes of secrets never overlap each other, so that the last one's value is known to be the stored one.
+   */
   run(kind: CommandKind, flaw: Flaw | undefined): Promise<void> {
     const mayOverlap = this.#cluster.has('overlap');
     const turn = mayOverlap ? (kind === 'secret' ? this.#previousSecret : undefined) : this.#previous;
@@ -91,7 +96,9 @@ export class Operator {
     return this.#app.has('stopFirst') ? undefined : [earlier, ...chosen.slice(0, 1)];
   }
 
-  /** Gives the command's code or secret its flaw. A rollback to code without a flaw finds that code repaired. */
+  /**
+   * Gives the command's code or secret its flaw. A rollback to code without a flaw finds that code repaired.
+   */
   #plant({ kind, versions: [version] }: Command, flaw: Flaw | undefined): Defect | undefined {
     const lasting = lastingOf(flaw);
     if (flaw === 'failsOnce') this.#addDefect(undefined, flaw);

@@ -48,7 +48,9 @@ export interface Step {
   readonly stream?: Method | undefined;
   /** The leader is killed this long after the step began. */
   readonly killMs?: number | undefined;
-  /** From its beginning to the next step. No step waits for the cluster, so each release gets the same load. */
+  /**
+   * From its beginning to the next step. No step waits for the cluster, so each release gets the same load.
+   */
   readonly pauseS: number;
 }
 

@@ -1,4 +1,7 @@
-/** A simulated cluster for the rounds of the chaos scenario `sessions`. Its sandboxes end their open responses normally when they stop. */
+/**
+ * A simulated cluster for the rounds of the chaos scenario `sessions`. Its sandboxes end their open responses
+ * normally when they stop.
+ */
 import {
   keysOf,
   SESSION_HEADER,

@@ -1,4 +1,7 @@
-/** Faults in the milliseconds between the creation of a sandbox, its claim and its `begin`, which a random schedule rarely hits. */
+/**
+ * Faults in the milliseconds between the creation of a sandbox, its claim and its `begin`, which a random
+ * schedule rarely hits.
+ */
 import type { Nemesis } from '../nemesis.ts';
 import type { FaultKind } from '../options.ts';
 import type { World } from '../world.ts';

@@ -1,4 +1,7 @@
-/** Runs, release commands and processes under faults that are aimed at their starts. witness.ts and workload.ts have the checks. */
+/**
+ * Runs, release commands and processes under faults that are aimed at their starts. witness.ts and
+ * workload.ts have the checks.
+ */
 import { it } from 'vitest';
 import { assertTasksKept } from './assert-tasks.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Runs the commands of simulated tasks, and checks them as they begin and end. A command is `migrate N`, `cat N` or `work N COUNT`, where N
- * numbers the deployment or the run.
+ * Runs the commands of simulated tasks, and checks them as they begin and end. A command is `migrate N`, `cat
+ * N` or `work N COUNT`, where N numbers the deployment or the run.
  *
  *   ONCE    no run and no release command begins twice, or after its client got the error "nothing has run";
  *   APART   no two release commands of a function run at once;
@@ -40,7 +40,10 @@ export class TaskWitness {
   readonly #open = new Set<Begun>();
   /** By sandbox: when its create command was first sent. */
   readonly #placedMs = new Map<string, number>();
-  /** By worker: when a leader last placed a process while it counted this worker as dead, or had never heard of it. */
+  /**
+   * By worker: when a leader last placed a process while it counted this worker as dead, or had never heard
+   * of it.
+   */
   readonly #givenUpMs = new Map<string, number>();
 
   constructor(world: World) {

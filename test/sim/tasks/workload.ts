@@ -1,12 +1,14 @@
 /**
- * Two clients deploy one function with a release command and a process, and a third starts runs. Besides the checks of witness.ts:
+ * Two clients deploy one function with a release command and a process, and a third starts runs. Besides the
+ * checks of witness.ts:
  *
  *   RAN     an acknowledged deployment has run its release command, with success;
  *   OUTPUT  a client gets all output and the exit status, unless the worker of its command was lost;
- *   KEPT    at rest, the process has its count of the serving revision, and the leader lists the tasks that the workers have.
+ *   KEPT    at rest, the process has its count of the serving revision, and the leader lists the tasks that
+ *           the workers have.
  *
- * Every fourth seed of the simulator has this workload, and so does every fourth recovery history of the roles. Each of these checks, and
- * of those in witness.ts, has a mutant.
+ * Every fourth seed of the simulator has this workload, and so does every fourth recovery history of the
+ * roles. Each of these checks, and of those in witness.ts, has a mutant.
  */
 import type { ReplyOf, RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
 import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
@@ -108,7 +110,8 @@ export class TaskWorkload {
       artifact: ARTIFACT,
       entry: 'index.mjs',
       release,
-      // A lost command blocks others until its timeout by the wall clock, which the faults set forward by hours.
+      // A lost command blocks others until its timeout by the wall clock, which the faults set forward by
+      // hours.
       releaseTimeoutMs: 86_400_000,
       processes: { jobs: { command, count } },
       ...(this.#random.below(2) === 0 && { web: false }),

@@ -1,4 +1,7 @@
-/** A data plane enforces each setting whose row says that it restricts, and no other setting refuses a request. */
+/**
+ * A data plane enforces each setting whose row says that it restricts, and no other setting refuses a
+ * request.
+ */
 import { expect, it } from 'vitest';
 import {
   routedSettings,
@@ -35,7 +38,10 @@ const VOUCHER = [VOUCHER_HEADER, signer.sign('function', 'stranger', '', FAR_FUT
 const FROM_FUNCTION = ANONYMOUS.map((probe) => ({ ...probe, headers: [...(probe.headers ?? []), VOUCHER] }));
 const ALL = [...ANONYMOUS, ...FROM_FUNCTION];
 
-/** The refused probes, each with its error code. An admitted request waits for a sandbox, and gets no response. */
+/**
+ * The refused probes, each with its error code. An admitted request waits for a sandbox, and gets no
+ * response.
+ */
 async function refusals(settings: FunctionSettings, probes: readonly Probe[]): Promise<string[]> {
   const front = new SimFront();
   const plane = await Plane.open(front);

@@ -1,4 +1,7 @@
-/** Which differences between two submissions with one Idempotency-Key make another call, a repeat, or a refusal. */
+/**
+ * Which differences between two submissions with one Idempotency-Key make another call, a repeat, or a
+ * refusal.
+ */
 import { expect, it } from 'vitest';
 import { idempotencyOf, isRepeat, type Idempotency } from '../../../src/data-plane/calls/idempotency.ts';
 import { functionName } from '../../../src/lib/ids.ts';

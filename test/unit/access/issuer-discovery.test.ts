@@ -1,4 +1,7 @@
-/** Where an issuer's metadata is looked for: the three places of the MCP specification's "Authorization Server Discovery". */
+/**
+ * Where an issuer's metadata is looked for: the three places of the MCP specification's "Authorization Server
+ * Discovery".
+ */
 import { expect, it, onTestFinished } from 'vitest';
 import { fetchKeySet } from '../../../src/adapters/jwt/key-set.ts';
 import { Issuer } from '../../fixtures/issuer.ts';

@@ -1,4 +1,7 @@
-/** Issuers' keys follow the proxy variables, as curl reads them (https://everything.curl.dev/usingcurl/proxies/env.html). */
+/**
+ * Issuers' keys follow the proxy variables, as curl reads them
+ * (https://everything.curl.dev/usingcurl/proxies/env.html).
+ */
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,4 +1,7 @@
-/** The limit of keys, with all of them on one function. A cost per change that grew with the table would exceed the test's timeout. */
+/**
+ * The limit of keys, with all of them on one function. A cost per change that grew with the table would
+ * exceed the test's timeout.
+ */
 import { expect, it } from 'vitest';
 import { FunctionFeed } from '../../../src/control-plane/leader/function-feed.ts';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';

@@ -1,4 +1,7 @@
-/** The pure parts of access: settings as users write them, token buckets, client addresses, origins, and the table of keys. */
+/**
+ * The pure parts of access: settings as users write them, token buckets, client addresses, origins, and the
+ * table of keys.
+ */
 import { describe, expect, it } from 'vitest';
 import { parseFunctionDocument } from '../../../src/api/resources/documents/spec.ts';
 import { admitsCaller } from '../../../src/core/access/callers.ts';

@@ -1,4 +1,7 @@
-/** What a gRPC client with its library's defaults needs: headers under 8 KB, replies under 4 MB, and codes that mean what gRPC says. */
+/**
+ * What a gRPC client with its library's defaults needs: headers under 8 KB, replies under 4 MB, and codes
+ * that mean what gRPC says.
+ */
 import { once } from 'node:events';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { promisify } from 'node:util';

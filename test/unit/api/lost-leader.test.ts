@@ -1,4 +1,6 @@
-/** "no-leader" says that nothing happened, so it is not said of a mutation that a lost leader may have taken. */
+/**
+ * "no-leader" says that nothing happened, so it is not said of a mutation that a lost leader may have taken.
+ */
 import { expect, it } from 'vitest';
 import type { ControlPlaneBackend } from '../../../src/api/server/backend.ts';
 import { ApiService } from '../../../src/api/server/service.ts';

@@ -1,4 +1,7 @@
-/** /openapi.json is valid, and its schemas reject wrong responses. test/e2e/api.test.ts checks every route of a real cluster against them. */
+/**
+ * /openapi.json is valid, and its schemas reject wrong responses. test/e2e/api.test.ts checks every route of
+ * a real cluster against them.
+ */
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { operationsOf, ReplyChecker, type OpenApi } from './openapi.ts';
@@ -7,7 +10,10 @@ import { startReplica, type TestReplica } from './replica.ts';
 let replica: TestReplica;
 let document: OpenApi;
 
-/** On a busy machine, the validators can block this process for longer than the server keeps an idle connection. */
+/**
+ * On a busy machine, the validators can block this process for longer than the server keeps an idle
+ * connection.
+ */
 const headers = { connection: 'close' };
 const get = async (path: string): Promise<object> =>
   (await (await fetch(replica.http + path, { headers })).json()) as object;

@@ -1,4 +1,7 @@
-/** Validates responses against an OpenAPI document, more strictly than the document itself: a key that it does not list is an error. */
+/**
+ * Validates responses against an OpenAPI document, more strictly than the document itself: a key that it does
+ * not list is an error.
+ */
 import { Ajv2020 } from 'ajv/dist/2020.js';
 
 export interface Schema {

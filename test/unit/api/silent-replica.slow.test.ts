@@ -1,4 +1,6 @@
-/** A replica that is stopped, or whose host lost its power: it neither answers nor refuses. The others serve. */
+/**
+ * A replica that is stopped, or whose host lost its power: it neither answers nor refuses. The others serve.
+ */
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
@@ -32,7 +34,10 @@ async function replica(id: string, answers = true): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-/** In front of a replica that can be stopped: the system goes on accepting its connections, and nobody reads them. */
+/**
+ * In front of a replica that can be stopped: the system goes on accepting its connections, and nobody reads
+ * them.
+ */
 async function stoppable(target: string): Promise<{ address: string; stop: () => void }> {
   const sockets: Socket[] = [];
   let isStopped = false;

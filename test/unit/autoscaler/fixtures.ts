@@ -17,7 +17,10 @@ export function specWith({ concurrency, ...scaling }: Knobs = {}): FunctionSpec 
   });
 }
 
-/** A scaler that is told the load and asked for a decision, each time with as many sandboxes as it wanted the time before. */
+/**
+ * A scaler that is told the load and asked for a decision, each time with as many sandboxes as it wanted the
+ * time before.
+ */
 export class Scaled {
   readonly scaler: RevisionScaler;
   ready = 0;
@@ -41,7 +44,11 @@ export class Scaled {
     return this.desired;
   }
 
-  /** Decides, and nothing comes of it. @param min another minimum than the specification's @returns the scale */
+  /**
+   * Decides, and nothing comes of it.
+   * @param min another minimum than the specification's
+   * @returns the scale
+   */
   decide(seconds: number, min?: number): number {
     this.#atMs = seconds * 1_000;
     this.#decision = this.scaler.decide(this.#atMs, { ready: this.ready, starting: this.starting }, min);

@@ -1,4 +1,7 @@
-/** Ours against Knative's published algorithm, decision by decision: knative-table.json, computed by reference.ts. */
+/**
+ * Ours against Knative's published algorithm, decision by decision: knative-table.json, computed by
+ * reference.ts.
+ */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { RevisionScaler } from '../../../src/core/autoscaler/revision-scaler.ts';

@@ -1,6 +1,6 @@
 /**
- * Situations of Knative's own tests and documentation, with numbers of our own that were worked out by hand: the program that
- * computes the table must get them right, and so must ours.
+ * Situations of Knative's own tests and documentation, with numbers of our own that were worked out by hand:
+ * the program that computes the table must get them right, and so must ours.
  */
 import { describe, expect, test } from 'vitest';
 import { Kpa } from '../../../src/core/autoscaler/kpa.ts';
@@ -23,7 +23,9 @@ interface Situation {
   readonly steps: readonly (Measured & { readonly desired: number; readonly panics?: boolean })[];
 }
 
-/** Ten requests for each, as many as ten times more or a tenth less at once; a panic at twice what is ready. */
+/**
+ * Ten requests for each, as many as ten times more or a tenth less at once; a panic at twice what is ready.
+ */
 const KNOBS: ReferenceKnobs = {
   target: 10,
   targetUtilizationPct: 100,
@@ -185,7 +187,8 @@ describe('the excess burst capacity', () => {
       excess: -13,
     },
     { title: 'of nothing is what is missing', burst: 10, target: 10, ready: 0, load: 21, excess: -31 },
-    { title: 'counts the whole of a replica, not what is aimed at', burst: 20, target: 10, pct: 50, ready: 4, load: 5, excess: 15 }, // prettier-ignore
+    // prettier-ignore
+    { title: 'counts the whole of a replica, not what is aimed at', burst: 20, target: 10, pct: 50, ready: 4, load: 5, excess: 15 },
     { title: 'is of no interest at 0', burst: 0, target: 10, ready: 1, load: 99, excess: 0 },
     { title: 'is always missing at -1', burst: -1, target: 10, ready: 99, load: 1, excess: -1 },
   ])('$title', ({ burst, target, pct, ready, load, excess }) => {

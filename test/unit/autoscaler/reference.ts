@@ -1,11 +1,13 @@
 /**
- * Knative's pod autoscaler, written down a second time from its published text, to compare ours with. It knows nothing of
- * src/core/autoscaler and is as plain as it can be: lists that are searched from the beginning, one object per step.
+ * Knative's pod autoscaler, written down a second time from its published text, to compare ours with. It
+ * knows nothing of src/core/autoscaler and is as plain as it can be: lists that are searched from the
+ * beginning, one object per step.
  *
- * The text: the comments and formulas of pkg/autoscaler/scaling/autoscaler.go (scale, panic, excess burst capacity),
- * pkg/autoscaler/aggregation/bucketing.go (window averages), pkg/autoscaler/aggregation/max (delay),
- * pkg/reconciler/autoscaling/kpa/scaler.go (bounds, scale to zero), pkg/reconciler/autoscaling/resources (target, windows), and
- * knative.dev/docs/serving/autoscaling. Times are seconds.
+ * The text: the comments and formulas of pkg/autoscaler/scaling/autoscaler.go (scale, panic, excess burst
+ * capacity), pkg/autoscaler/aggregation/bucketing.go (window averages), pkg/autoscaler/aggregation/max
+ * (delay), pkg/reconciler/autoscaling/kpa/scaler.go (bounds, scale to zero),
+ * pkg/reconciler/autoscaling/resources (target, windows), and knative.dev/docs/serving/autoscaling. Times are
+ * seconds.
  */
 
 export interface ReferenceKnobs {
@@ -49,8 +51,8 @@ export class ReferenceWindow {
   }
 
   /**
-   * Over the whole window; over what there is of it where the first write is younger; without its end where the last write is
-   * older. After a window without a write it begins anew.
+   * Over the whole window; over what there is of it where the first write is younger; without its end where
+   * the last write is older. After a window without a write it begins anew.
    */
   average(now: number): number {
     const last = this.#records.at(-1);
@@ -173,7 +175,10 @@ export class ReferenceAutoscaler {
   readonly #isOurs: boolean;
   #load = 0;
 
-  /** @param isOurs not published: the present load counts at once while there is no room for the burst, or for the load itself */
+  /**
+   * @param isOurs not published: the present load counts at once while there is no room for the burst, or for
+   *   the load itself
+   */
   constructor(knobs: ReferenceKnobs, now: number, ready: number, isOurs: boolean) {
     this.#knobs = knobs;
     this.#isOurs = isOurs;

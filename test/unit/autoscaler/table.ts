@@ -1,7 +1,7 @@
 /**
- * Histories of a load, and what Knative's published algorithm makes of each: a decision every two seconds, each with as many
- * replicas ready as the one before it wanted. `knative-table.json` is what this computes; `npx tsx test/unit/autoscaler/table.ts`
- * writes it again.
+ * Histories of a load, and what Knative's published algorithm makes of each: a decision every two seconds,
+ * each with as many replicas ready as the one before it wanted. `knative-table.json` is what this computes;
+ * `npx tsx test/unit/autoscaler/table.ts` writes it again.
  */
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +25,10 @@ interface Scenario {
   readonly load: string;
   /** Replicas that are there when the autoscaler starts: it has no memory of them. */
   readonly found?: number;
-  /** While the excess burst capacity is negative, nothing is ready or every sandbox is full, the present load counts at once (ADR 8). */
+  /**
+   * While the excess burst capacity is negative, nothing is ready or every sandbox is full, the present load
+   * counts at once (ADR 8).
+   */
   readonly isOurs?: boolean;
 }
 

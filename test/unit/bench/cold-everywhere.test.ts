@@ -1,4 +1,7 @@
-/** After a fault a function at zero is reachable when every data plane can start it, not when the luckiest one can. */
+/**
+ * After a fault a function at zero is reachable when every data plane can start it, not when the luckiest one
+ * can.
+ */
 import { expect, it } from 'vitest';
 import { coldEverywhere } from '../../../bench/failover/fault.ts';
 

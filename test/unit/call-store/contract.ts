@@ -1,4 +1,7 @@
-/** The behaviour that every call store must have. Each test uses keys of its own, so one store may serve them all. */
+/**
+ * The behaviour that every call store must have. Each test uses keys of its own, so one store may serve them
+ * all.
+ */
 import { beforeEach, expect, it, vi } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import type { CallStore, RecordHead, RecordWrite } from '../../../src/ports/call-store.ts';

@@ -1,4 +1,7 @@
-/** The files that limit the CPU. A machine has the controller in one version only, so a directory stands in for each. */
+/**
+ * The files that limit the CPU. A machine has the controller in one version only, so a directory stands in
+ * for each.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

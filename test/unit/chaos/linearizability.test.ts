@@ -1,4 +1,7 @@
-/** The checker is checked: on histories that one copy could have produced, on some that none could, and against brute force. */
+/**
+ * The checker is checked: on histories that one copy could have produced, on some that none could, and
+ * against brute force.
+ */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkLinearizable, type Model, type Operation } from '../../../chaos/verifiers/linearizability.ts';

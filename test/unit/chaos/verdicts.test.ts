@@ -1,4 +1,7 @@
-/** LIN over a whole history: function by function, with a picture of each violation; and what a call's answer says. */
+/**
+ * LIN over a whole history: function by function, with a picture of each violation; and what a call's answer
+ * says.
+ */
 import { describe, expect, it } from 'vitest';
 import { History } from '../../../chaos/histories/history.ts';
 import { checkHistory } from '../../../chaos/histories/verdicts.ts';

@@ -1,4 +1,7 @@
-/** Clients of the suite: an open loop that is measured from when a request was due, bursts, and what an exchange comes to. */
+/**
+ * Clients of the suite: an open loop that is measured from when a request was due, bursts, and what an
+ * exchange comes to.
+ */
 import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';

@@ -1,4 +1,7 @@
-/** What is larger than a message travels in chunks bound to one index or seq, and is put together again or not at all. */
+/**
+ * What is larger than a message travels in chunks bound to one index or seq, and is put together again or not
+ * at all.
+ */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';

@@ -64,7 +64,10 @@ function runShell(shell: Shell, args: readonly string[]): readonly string[] {
   return stdout.split('\n').filter((line) => line !== '');
 }
 
-/** What bash offers behind these words, the last of which is being typed. It makes several words of a:b and a=b. */
+/**
+ * What bash offers behind these words, the last of which is being typed. It makes several words of a:b and
+ * a=b.
+ */
 function bash(...words: string[]): readonly string[] {
   const typed = ['baton', ...words];
   const line = typed.join(' ').replaceAll(/ ([:=]) /g, '$1');

@@ -1,4 +1,7 @@
-/** The key `defaults` is accepted with any value, and has no effect: over gRPC, with the state machine behind it. */
+/**
+ * The key `defaults` is accepted with any value, and has no effect: over gRPC, with the state machine behind
+ * it.
+ */
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -13,7 +13,9 @@ export class Folder {
     return join(this.path, path);
   }
 
-  /** @param files path → content; an executable begins with "#!". They and their directories get the same time */
+  /**
+   * @param files path → content; an executable begins with "#!". They and their directories get the same time
+   */
   write(files: Readonly<Record<string, string | Uint8Array>>, time: Date = new Date()): void {
     for (const [path, content] of Object.entries(files)) {
       mkdirSync(dirname(this.at(path)), { recursive: true });

@@ -1,4 +1,7 @@
-/** Text files as editors, Windows and word processors save them: each is read as it was meant, or refused by name. */
+/**
+ * Text files as editors, Windows and word processors save them: each is read as it was meant, or refused by
+ * name.
+ */
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

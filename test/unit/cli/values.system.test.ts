@@ -1,4 +1,7 @@
-/** Production's values stay out of previews, and values that are known to be wrong are refused: over gRPC, with the state machine behind it. */
+/**
+ * Production's values stay out of previews, and values that are known to be wrong are refused: over gRPC,
+ * with the state machine behind it.
+ */
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** AR1 and AR3: what a registration names is on a majority, and what was counted there stays. Real stores, three replicas. */
+/**
+ * AR1 and AR3: what a registration names is on a majority, and what was counted there stays. Real stores,
+ * three replicas.
+ */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,7 @@
-/** The life cycle of the leader's services, on simulated replicas of the production role. It covers every entry of the list. */
+/**
+ * The life cycle of the leader's services, on simulated replicas of the production role. It covers every
+ * entry of the list.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { Leadership } from '../../../src/control-plane/leader/leadership.ts';
@@ -71,7 +74,10 @@ async function transfer(to: string): Promise<void> {
 const namesOf = (calls: readonly Call[], wanted: Call['hook']): string[] =>
   calls.filter(({ hook }) => hook === wanted).map(({ service }) => service);
 
-/** One replica leads, another one, and the first one again. A schedule and a learner that never starts keep the services busy. */
+/**
+ * One replica leads, another one, and the first one again. A schedule and a learner that never starts keep
+ * the services busy.
+ */
 beforeAll(async () => {
   // A cluster without a table of hosts uses no cryptography.
   world.hostCrypto = {} as HostCrypto;

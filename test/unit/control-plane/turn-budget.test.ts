@@ -1,6 +1,7 @@
 /**
- * No service of the leader works too long in one turn. Replicas of the production role run in the simulator, where reading a row of a large
- * table costs a fixed time. A pass that does not use `Leadership.forEach` reads its whole table at once, and fails this test.
+ * No service of the leader works too long in one turn. Replicas of the production role run in the simulator,
+ * where reading a row of a large table costs a fixed time. A pass that does not use `Leadership.forEach`
+ * reads its whole table at once, and fails this test.
  */
 import { beforeAll, expect, it, vi } from 'vitest';
 import { MemoryCallStore } from '../../../src/adapters/memory-call-store/memory-call-store.ts';
@@ -21,7 +22,9 @@ const MOST_ROWS = ROWS / 2;
 const cluster = new CallCluster(1, { dataPlanes: 1, workers: 1 });
 const { world } = cluster;
 
-/** Counts the rows that one process reads without returning to its event loop, and charges its clock for them. */
+/**
+ * Counts the rows that one process reads without returning to its event loop, and charges its clock for them.
+ */
 class Meter {
   readonly everRead = new Set<unknown>();
   /** Where a turn exceeded its rows. */

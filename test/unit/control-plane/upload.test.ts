@@ -1,4 +1,7 @@
-/** An upload through a follower, on three simulated replicas of the production role, whose leader is stopped meanwhile. */
+/**
+ * An upload through a follower, on three simulated replicas of the production role, whose leader is stopped
+ * meanwhile.
+ */
 import { afterEach, expect, it, vi } from 'vitest';
 import { digest } from '../../../src/lib/ids.ts';
 import { drawOptions } from '../../sim/options.ts';

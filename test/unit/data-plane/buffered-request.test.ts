@@ -64,7 +64,10 @@ it.each([
   expect(results).toEqual(['complete', large]);
 });
 
-/** Revision 19 has all traffic and a sandbox, and an upload is being buffered for it. Then revision 20 gets `percent`. */
+/**
+ * Revision 19 has all traffic and a sandbox, and an upload is being buffered for it. Then revision 20 gets
+ * `percent`.
+ */
 async function uploadDuringRollout(percent: number): Promise<string[]> {
   const plane = await Plane.open();
   const ant = { uid: 19, name: 'ant', bufferBodyMiB: 1 };

@@ -1,4 +1,7 @@
-/** A function is deleted while requests wait for it: what they are told is about its name, and a leader's word. */
+/**
+ * A function is deleted while requests wait for it: what they are told is about its name, and a leader's
+ * word.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ant, Plane } from './plane-fixture.ts';
 

@@ -1,4 +1,7 @@
-/** A queue that has begun is told to whoever leads, until that leader has acknowledged it; and to the next one again. */
+/**
+ * A queue that has begun is told to whoever leads, until that leader has acknowledged it; and to the next one
+ * again.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';

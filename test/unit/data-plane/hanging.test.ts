@@ -1,4 +1,7 @@
-/** A sandbox whose handler hangs still accepts connections. A check distinguishes it from one with a slow request. */
+/**
+ * A sandbox whose handler hangs still accepts connections. A check distinguishes it from one with a slow
+ * request.
+ */
 import { expect, it } from 'vitest';
 import type { UpstreamFailure } from '../../../src/ports/upstream.ts';
 import { routed } from '../dispatch/fixtures.ts';

@@ -1,4 +1,7 @@
-/** Another data plane hands over a request for a revision that this one does not know, or whose settings the sender does not know. */
+/**
+ * Another data plane hands over a request for a revision that this one does not know, or whose settings the
+ * sender does not know.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { revisionId } from '../../../src/lib/ids.ts';
 import { treatAsNew } from '../../fixtures/new-setting.ts';

@@ -1,4 +1,7 @@
-/** A process that begins after the clock was set back has an earlier incarnation for whoever remembers the one before. */
+/**
+ * A process that begins after the clock was set back has an earlier incarnation for whoever remembers the one
+ * before.
+ */
 import { describe, expect, it } from 'vitest';
 import { OwnIncarnation } from '../../../src/data-plane/leader/incarnation.ts';
 import { NO_INCARNATION } from '../../../src/core/model/fence.ts';

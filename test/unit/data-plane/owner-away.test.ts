@@ -1,4 +1,7 @@
-/** The data plane that owns a revision with a concurrency limit cannot be reached: it was stopped, say, and the leader has not noticed yet. */
+/**
+ * The data plane that owns a revision with a concurrency limit cannot be reached: it was stopped, say, and
+ * the leader has not noticed yet.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { ant, Plane } from './plane-fixture.ts';
 

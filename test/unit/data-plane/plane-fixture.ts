@@ -1,4 +1,7 @@
-/** A data plane on a memory bus, with a leader that the test speaks for, and sandboxes that do as they are told. */
+/**
+ * A data plane on a memory bus, with a leader that the test speaks for, and sandboxes that do as they are
+ * told.
+ */
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import type { EndpointChange } from '../../../src/core/model/messages/broadcast.ts';
 import { OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';

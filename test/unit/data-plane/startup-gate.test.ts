@@ -1,4 +1,7 @@
-/** A data plane that begins with its file lets requests wait until a leader has confirmed it, or nobody could be asked. */
+/**
+ * A data plane that begins with its file lets requests wait until a leader has confirmed it, or nobody could
+ * be asked.
+ */
 import { describe, expect, it } from 'vitest';
 import { StartupGate } from '../../../src/data-plane/tables/startup-gate.ts';
 import { ManualClock } from '../turn-loop/manual-clock.ts';

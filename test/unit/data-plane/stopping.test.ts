@@ -1,4 +1,7 @@
-/** A data plane that is stopped: who still waits when its time is almost over gets an answer, and not a broken connection. */
+/**
+ * A data plane that is stopped: who still waits when its time is almost over gets an answer, and not a broken
+ * connection.
+ */
 import { expect, it } from 'vitest';
 import { DATA_PLANE_DEFAULTS } from '../../../src/data-plane/config.ts';
 import { SimFront } from '../../sim/sim-http.ts';

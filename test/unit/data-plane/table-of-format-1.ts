@@ -1,6 +1,7 @@
 /**
- * A table file as the last version of format 1 wrote it: `limited` (uid 7, generation 2, a concurrency limit of 1, owned by dp-2) with a sandbox
- * of each generation, and `plain` (uid 30, with an environment), which has one.
+ * A table file as the last version of format 1 wrote it: `limited` (uid 7, generation 2, a concurrency limit
+ * of 1, owned by dp-2) with a sandbox of each generation, and `plain` (uid 30, with an environment), which
+ * has one.
  */
 const LINES = [
   'QlRUMUEBAAAKBAgBEAMQHxqVAQgHEAIYCSKMAQoHbGltaXRlZBABGiCqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqiAB',

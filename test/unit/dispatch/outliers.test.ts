@@ -1,4 +1,7 @@
-/** Which sandboxes count as outliers. test/sim/sick-sandboxes.test.ts has the whole path from the ejection to the replacement. */
+/**
+ * Which sandboxes count as outliers. test/sim/sick-sandboxes.test.ts has the whole path from the ejection to
+ * the replacement.
+ */
 import { expect, it } from 'vitest';
 import { Outcomes } from '../../../src/core/dispatch/outliers.ts';
 import { limits } from '../../../src/lib/limits.ts';

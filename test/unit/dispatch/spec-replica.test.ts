@@ -1,4 +1,7 @@
-/** What a data plane knows of functions: by name, by address, and after `recover --force`, which may have made the log shorter. */
+/**
+ * What a data plane knows of functions: by name, by address, and after `recover --force`, which may have made
+ * the log shorter.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { SpecReplica, type SpecUpdate } from '../../../src/core/dispatch/spec-replica.ts';
 import { routingDigest, type RoutedFunction } from '../../../src/core/model/function.ts';

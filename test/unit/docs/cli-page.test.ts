@@ -40,7 +40,9 @@ const EXIT_CODES = `
 Errors go to standard error as one line: \`baton: MESSAGE — HINT\`. If a function failed to start, its output follows.
 `;
 
-/** These commands link to the page that has their examples and lists, instead of repeating those of `--help`. */
+/**
+ * These commands link to the page that has their examples and lists, instead of repeating those of `--help`.
+ */
 const GUIDES: Readonly<Record<string, string>> = {
   alerts: '[Alerts](../operate/monitoring.md#alerts)',
   audit: '[Who changed what](../operate/users.md#the-audit-list)',
@@ -130,7 +132,10 @@ const paragraphsOf = (command: Command): string[] =>
     .trim()
     .split(/\n{2,}/);
 
-/** The text that follows the flags in `--help`, except for the notes that it repeats from its parent. Indented lines become code blocks. */
+/**
+ * The text that follows the flags in `--help`, except for the notes that it repeats from its parent. Indented
+ * lines become code blocks.
+ */
 function notesOf(command: Command): string {
   const parent = command.parent === program ? null : command.parent;
   const inherited = parent === null ? [] : paragraphsOf(parent);
@@ -152,7 +157,9 @@ function notesOf(command: Command): string {
 const linkTo = (command: Command, text: string): string =>
   `[\`${text}\`](#${nameOf(command).replaceAll(' ', '-')})`;
 
-/** Nothing for a command without arguments or an alias, and no item for an argument such as "function name". */
+/**
+ * Nothing for a command without arguments or an alias, and no item for an argument such as "function name".
+ */
 function usageOf(command: Command): string[] {
   const args = command.registeredArguments;
   if (args.length === 0 && command.aliases().length === 0) return [];

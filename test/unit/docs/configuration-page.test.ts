@@ -1,4 +1,7 @@
-/** Generates docs/reference/configuration.md. The tables come from the schemas in src/config, and this file has the text between them. */
+/**
+ * Generates docs/reference/configuration.md. The tables come from the schemas in src/config, and this file
+ * has the text between them.
+ */
 import { expect, it } from 'vitest';
 import { controlPlaneSchema } from '../../../src/config/control-plane.ts';
 import { dataPlaneSchema } from '../../../src/config/data-plane.ts';

@@ -1,4 +1,7 @@
-/** The text of each error code, from the doc comment at its definition. A code without a complete comment throws. */
+/**
+ * The text of each error code, from the doc comment at its definition. A code without a complete comment
+ * throws.
+ */
 import { ERROR_CODES } from '../../../src/api/errors.ts';
 import { ANSWERS } from '../../../src/data-plane/http/answers.ts';
 import type { ErrorCode } from '../../../src/lib/errors.ts';

@@ -1,4 +1,7 @@
-/** The metrics that each kind of process exports, rendered by the production code from figures that give every series a sample. */
+/**
+ * The metrics that each kind of process exports, rendered by the production code from figures that give every
+ * series a sample.
+ */
 import { systemClock } from '../../../src/os/clock.ts';
 import { clusterExpirySeries } from '../../../src/api/resources/views/certificate-views.ts';
 import { backupSeries, problemSeries } from '../../../src/api/server/metrics.ts';
@@ -50,7 +53,10 @@ export function parse(text: string): Metric[] {
   );
 }
 
-/** The doc comments above the names of metrics. A counter that is also exported without `_total` is defined by that name. */
+/**
+ * The doc comments above the names of metrics. A counter that is also exported without `_total` is defined by
+ * that name.
+ */
 export function metricComments(): ReadonlyMap<string, DocComment> {
   const comments = new Map<string, DocComment>();
   for (const [file, prefix] of Object.entries(FILES))

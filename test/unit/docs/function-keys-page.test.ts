@@ -1,4 +1,7 @@
-/** Generates docs/reference/function-keys.md. The tables come from the keys' schemas, and this file has the text between them. */
+/**
+ * Generates docs/reference/function-keys.md. The tables come from the keys' schemas, and this file has the
+ * text between them.
+ */
 import { describe, expect, it } from 'vitest';
 import { KEYS_OF_PART } from '../../../src/api/resources/function-keys/document.ts';
 import { SHORT_KEYS } from '../../../src/api/resources/documents/keys.ts';

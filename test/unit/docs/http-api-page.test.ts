@@ -1,4 +1,7 @@
-/** Renders docs/reference/http-api.md from the OpenAPI document, which is derived from the records of the calls and from the proto. */
+/**
+ * Renders docs/reference/http-api.md from the OpenAPI document, which is derived from the records of the
+ * calls and from the proto.
+ */
 import { expect, it } from 'vitest';
 import { callOf, METHODS, RESOURCES } from '../../../src/api/methods/index.ts';
 import { openApiDocument } from '../../../src/api/server/openapi.ts';

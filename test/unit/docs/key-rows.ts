@@ -1,4 +1,7 @@
-/** Turns zod schemas, with the texts that they hold (src/lib/key-text.ts), into the rows of the generated pages. */
+/**
+ * Turns zod schemas, with the texts that they hold (src/lib/key-text.ts), into the rows of the generated
+ * pages.
+ */
 import { z } from 'zod';
 import { functionDocument } from '../../../src/api/resources/function-keys/document.ts';
 import { formatKeysSchema } from '../../../src/cli/deploy/project/format-keys.ts';

@@ -1,4 +1,7 @@
-/** References to the manual resolve: links between Markdown files, names in source files, the index, and the sections that tests run. */
+/**
+ * References to the manual resolve: links between Markdown files, names in source files, the index, and the
+ * sections that tests run.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';

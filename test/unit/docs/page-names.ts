@@ -1,10 +1,18 @@
-/** Finds the pages and sections of the project's documentation that a text names, such as a message, a comment or a unit file. */
+/**
+ * Finds the pages and sections of the project's documentation that a text names, such as a message, a comment
+ * or a unit file.
+ */
 
-/** The start of a path: in the repository, relative to a source file, in an installed package, or in a URL of the repository. */
+/**
+ * The start of a path: in the repository, relative to a source file, in an installed package, or in a URL of
+ * the repository.
+ */
 const START = String.raw`(?<=^|[^\w./-]|\.\./|\}/|/baton/|/baton/(?:blob/|tree/|raw/)?[\w.-]+/)`;
 const PAGE = String.raw`(?:docs/[\w/-]+|(?:examples|deploy|test)/[\w/-]+/README|ARCHITECTURE|CONTRIBUTING|CHANGELOG|SECURITY)\.md`;
 const ADR = String.raw`docs/(?:\w+/)*adr/\d{4}`;
-/** A section is named by its anchor, or by its heading in quotes, as in `"Ports" in PAGE` and `PAGE, "Ports"`. */
+/**
+ * A section is named by its anchor, or by its heading in quotes, as in `"Ports" in PAGE` and `PAGE, "Ports"`.
+ */
 const NAME = new RegExp(
   String.raw`(?:"([A-Z][^"\n]*)" (?:in|of) )?(?=[A-Zdet])${START}(?:(${PAGE})(?:#([\w-]+)|, "([A-Z][^"\n]*)")?|(${ADR}))`,
   'g',
@@ -21,8 +29,8 @@ export const slugOf = (heading: string): string =>
     .replaceAll(' ', '-');
 
 /**
- * The names in each text, as paths from the root with their anchors. A name may be composed with `join`, or from a constant of the same text or
- * an exported one of another.
+ * The names in each text, as paths from the root with their anchors. A name may be composed with `join`, or
+ * from a constant of the same text or an exported one of another.
  */
 export function pageNames(texts: ReadonlyMap<string, string>): ReadonlyMap<string, readonly string[]> {
   const constants = new Map([...texts].map(([file, text]) => [file, [...text.matchAll(CONSTANT)]]));

@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
 
-/** Of every table of the file whose first column has this title: the rows, by the titles of the columns, without backquotes. */
+/**
+ * Of every table of the file whose first column has this title: the rows, by the titles of the columns,
+ * without backquotes.
+ */
 export function tableRows(file: string, title: string): readonly Readonly<Record<string, string>>[] {
   const rows: Record<string, string>[] = [];
   let titles: readonly string[] | undefined;

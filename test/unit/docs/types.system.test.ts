@@ -34,7 +34,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(project, { recursive: true, force: true }));
 
-/** The compiler's errors for a module. Checking the declarations takes most of its time, so only one test does. */
+/**
+ * The compiler's errors for a module. Checking the declarations takes most of its time, so only one test
+ * does.
+ */
 function complaints(module: string, ...flags: string[]): string {
   writeFileSync(join(project, 'index.ts'), module);
   try {

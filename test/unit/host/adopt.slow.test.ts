@@ -1,4 +1,7 @@
-/** The checks of an adoption, on the files that `baton generate hosts` writes. test/deploy adopts running hosts. */
+/**
+ * The checks of an adoption, on the files that `baton generate hosts` writes. test/deploy adopts running
+ * hosts.
+ */
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

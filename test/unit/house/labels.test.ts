@@ -1,6 +1,7 @@
 /**
- * A label, such as LF1, is the code of a rule. It is defined once, in the header of a file. Only that file and tests may cite it: other
- * readers would have to look it up, so they get the reason in words. No comment is only a label.
+ * A label, such as LF1, is the code of a rule. It is defined once, in the header of a file. Only that file
+ * and tests may cite it: other readers would have to look it up, so they get the reason in words. No comment
+ * is only a label.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +23,10 @@ const COMMENT = /\/\*[^]*?\*\/|(?<!:)\/\/.*(?:\n *\/\/.*)*/g;
 const LABEL = /(?<![\w$/.%-])[A-Z]{1,3}\d{1,2}(?![\w$/-])/g;
 /** In messages and titles: at the beginning, before a colon, or in brackets. */
 const LABEL_IN_TEXT = /(?<=['"`]| \(|\d, )[A-Z]{1,3}\d{1,2}(?=: |, [A-Z]{1,3}\d|\))/g;
-/** They look like labels: an engine, a hash, the first bytes of a file, Cloudflare's database, and Amazon's storage. */
+/**
+ * They look like labels: an engine, a hash, the first bytes of a file, Cloudflare's database, and Amazon's
+ * storage.
+ */
 const OTHERS = new Set(['V8', 'MD5', 'BTT1', 'BTT2', 'D1', 'S3']);
 /** Cloudflare's storage has the name of a recovery property. */
 const CLOUDFLARE_STORAGE = /\bR2\b(?<=\b(?:Cloudflare|D1|KV)\b.*)/g;

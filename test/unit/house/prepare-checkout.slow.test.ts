@@ -1,4 +1,6 @@
-/** The first step of `npm run demo` and `npm test`, in a checkout whose only package brings the two programs. */
+/**
+ * The first step of `npm run demo` and `npm test`, in a checkout whose only package brings the two programs.
+ */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** When a leader may believe that a worker is dead, because nobody subscribes for it (WL2), and when it has to wait. */
+/**
+ * When a leader may believe that a worker is dead, because nobody subscribes for it (WL2), and when it has to
+ * wait.
+ */
 import { describe, expect, it } from 'vitest';
 import { Leader } from '../../../src/core/leader/leader.ts';
 import { dataPlaneId, revisionId, sandboxId, workerId } from '../../../src/lib/ids.ts';
@@ -11,8 +14,8 @@ const REPORT_MS = 250;
 const W2 = workerId('w2');
 
 /**
- * A leader at n1, whose bus has been up for long, and a worker at n2 that it knows from data planes alone. What crosses
- * between the servers is the test's to say.
+ * A leader at n1, whose bus has been up for long, and a worker at n2 that it knows from data planes alone.
+ * What crosses between the servers is the test's to say.
  */
 class Watch {
   readonly leader: Leader;

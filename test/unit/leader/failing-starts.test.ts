@@ -1,4 +1,7 @@
-/** Starts that fail may be the fault of one worker, or of the function: the one is avoided, the other is not tried without end. */
+/**
+ * Starts that fail may be the fault of one worker, or of the function: the one is avoided, the other is not
+ * tried without end.
+ */
 import { describe, expect, it } from 'vitest';
 import { Stage } from './stage.ts';
 

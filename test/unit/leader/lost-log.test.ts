@@ -1,4 +1,7 @@
-/** `recover --force` may go back in the log: indexes that were given out are given out again, and must not lead to the wrong program. */
+/**
+ * `recover --force` may go back in the log: indexes that were given out are given out again, and must not
+ * lead to the wrong program.
+ */
 import { expect, it } from 'vitest';
 import { Stage } from './stage.ts';
 

@@ -1,4 +1,7 @@
-/** A leader's options where a test has nothing to say about them; the fence and the suspicion are for it to say. */
+/**
+ * A leader's options where a test has nothing to say about them; the fence and the suspicion are for it to
+ * say.
+ */
 import type { LeaderOptions } from '../../../src/core/leader/types.ts';
 
 export function leaderOptions(

@@ -1,4 +1,7 @@
-/** A demand is heard ahead of what came before it: an older report must not erase what it asked for, as nobody asks again. */
+/**
+ * A demand is heard ahead of what came before it: an older report must not erase what it asked for, as nobody
+ * asks again.
+ */
 import { expect, it } from 'vitest';
 import type { RevisionLoad } from '../../../src/core/model/messages/data-plane-report.ts';
 import { dataPlaneId } from '../../../src/lib/ids.ts';

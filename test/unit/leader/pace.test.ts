@@ -1,4 +1,7 @@
-/** The leader works in short steps, so that Raft's heartbeats go out between them, and rarely wakes up at rest. */
+/**
+ * The leader works in short steps, so that Raft's heartbeats go out between them, and rarely wakes up at
+ * rest.
+ */
 import { expect, it } from 'vitest';
 import { dataPlaneId } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';

@@ -1,4 +1,7 @@
-/** A sandbox that refuses connections while its worker says that it is well: nobody knows whose fault it is, and callers wait. */
+/**
+ * A sandbox that refuses connections while its worker says that it is well: nobody knows whose fault it is,
+ * and callers wait.
+ */
 import { assert, describe, expect, it } from 'vitest';
 import { FULL_HOST } from '../../../src/core/model/messages/exit.ts';
 import { limits } from '../../../src/lib/limits.ts';

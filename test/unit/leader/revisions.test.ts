@@ -1,4 +1,7 @@
-/** What a leader keeps of its revisions is made when somebody asks for it: all wait for a new leader of thousands. */
+/**
+ * What a leader keeps of its revisions is made when somebody asks for it: all wait for a new leader of
+ * thousands.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { Revisions } from '../../../src/core/leader/rollouts/revisions.ts';
 import type { Revision } from '../../../src/core/model/function.ts';

@@ -1,4 +1,7 @@
-/** A leader with workers that carry its commands out, and one data plane that acknowledges: everything arrives at once. */
+/**
+ * A leader with workers that carry its commands out, and one data plane that acknowledges: everything arrives
+ * at once.
+ */
 import { Leader } from '../../../src/core/leader/leader.ts';
 import type { CreateSandbox } from '../../../src/core/model/messages/command.ts';
 import type { LeaderEffect, LeaderOptions, SandboxRow, TrialResult } from '../../../src/core/leader/types.ts';

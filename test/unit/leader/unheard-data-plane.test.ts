@@ -1,4 +1,7 @@
-/** A data plane that is not heard may be dead, or cut off and serving what it knows: nothing is taken from under it too soon. */
+/**
+ * A data plane that is not heard may be dead, or cut off and serving what it knows: nothing is taken from
+ * under it too soon.
+ */
 import { expect, it } from 'vitest';
 import { Stage } from './stage.ts';
 

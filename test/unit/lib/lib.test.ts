@@ -1,4 +1,7 @@
-/** The domain-free library: what its promises are, each with an example that would break another implementation. */
+/**
+ * The domain-free library: what its promises are, each with an example that would break another
+ * implementation.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assert, AssertionError, unreachable } from '../../../src/lib/assert.ts';

@@ -1,6 +1,6 @@
 /**
- * The commit index that a crash leaves behind vouches for entries that are there: one that is ahead of them would call entries
- * committed that the same save was about to replace.
+ * The commit index that a crash leaves behind vouches for entries that are there: one that is ahead of them
+ * would call entries committed that the same save was about to replace.
  */
 import { expect, it } from 'vitest';
 import { FileLogStore } from '../../../src/adapters/log-file/log-file.ts';
@@ -17,7 +17,10 @@ const terms = (from: number, to: number, term: number): ReturnType<typeof entry>
 /** Entries 5 to 7 lost the election that the next save tells of. */
 const BEFORE = batch({ hard: hard(1, 'r1', 4), entries: terms(1, 7, 1) });
 
-/** What is found after power was lost at the `count`th moment of the save: before or after a sync. Undefined: it has fewer. */
+/**
+ * What is found after power was lost at the `count`th moment of the save: before or after a sync. Undefined:
+ * it has fewer.
+ */
 async function crashedAt(count: number, save: SaveBatch, seed: number): Promise<OpenedStore | undefined> {
   const scheduler = new Scheduler();
   const drive = new SimDrive(false);

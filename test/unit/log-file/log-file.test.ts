@@ -1,6 +1,7 @@
 /**
- * The log store after every crash that a disk can make of it: each file cut at each byte, each byte flipped, and each
- * state between two steps. What may come out is a prefix of what was saved, or "damaged"; never anything that was not saved.
+ * The log store after every crash that a disk can make of it: each file cut at each byte, each byte flipped,
+ * and each state between two steps. What may come out is a prefix of what was saved, or "damaged"; never
+ * anything that was not saved.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -63,7 +64,8 @@ describe('a directory', () => {
     const { store, directory } = await playground.create();
     expect(() => new FileLogStore(directory)).toThrow(`held by process ${process.pid}`);
     await store.close();
-    // A process that cannot be, one whose number another process has by now, and one that died before it wrote its name.
+    // A process that cannot be, one whose number another process has by now, and one that died before it
+    // wrote its name.
     for (const holder of ['4194999 1234', `${process.pid} 1`, '']) {
       writeFileSync(join(directory, 'lock'), holder);
       const next = new FileLogStore(directory);

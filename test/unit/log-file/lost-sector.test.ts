@@ -1,6 +1,7 @@
 /**
- * Power that goes while an append is written: the file has its new length, and some sector of it reads zeros. All replicas write the
- * same append at about the same time, so that a rack without power must not cost a majority its votes.
+ * Power that goes while an append is written: the file has its new length, and some sector of it reads zeros.
+ * All replicas write the same append at about the same time, so that a rack without power must not cost a
+ * majority its votes.
  */
 import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** Snapshots in a store after every crash that a disk can make of it: whole, or not there, or told to be damaged. */
+/**
+ * Snapshots in a store after every crash that a disk can make of it: whole, or not there, or told to be
+ * damaged.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FileLogStore } from '../../../src/adapters/log-file/log-file.ts';
 import { scanSegment } from '../../../src/adapters/log-file/records.ts';

@@ -1,4 +1,6 @@
-/** LF1 on a file system that keeps account of what is not synced: nothing is left when a promise has resolved. */
+/**
+ * LF1 on a file system that keeps account of what is not synced: nothing is left when a promise has resolved.
+ */
 import { basename, dirname } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { FileLogStore } from '../../../src/adapters/log-file/log-file.ts';

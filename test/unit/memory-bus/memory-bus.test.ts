@@ -1,4 +1,7 @@
-/** The bus of one process keeps the promises that roles rely on with NATS: subjects, at most once, no responders, asynchrony. */
+/**
+ * The bus of one process keeps the promises that roles rely on with NATS: subjects, at most once, no
+ * responders, asynchrony.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MemoryBroker, subjectMatches } from '../../../src/adapters/memory-bus/broker.ts';
 import { limits } from '../../../src/lib/limits.ts';

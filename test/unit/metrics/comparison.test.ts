@@ -19,7 +19,10 @@ it.each([
   expect(compare(outcomes(own), outcomes(other))).toBe(expected);
 });
 
-/** Judges after every ten requests, as the leader does after each report. @returns how many of 500 steps end with a rollback */
+/**
+ * Judges after every ten requests, as the leader does after each report.
+ * @returns how many of 500 steps end with a rollback
+ */
 function rollbacks(share: number, rates: readonly [number, number], leastRequests: number): number {
   const random = prng(`${share} ${rates.join()}`);
   const step = (): Comparison => {

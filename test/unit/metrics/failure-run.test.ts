@@ -6,7 +6,10 @@ import { revisionId } from '../../../src/lib/ids.ts';
 
 const DAY_MS = 86_400_000;
 
-/** @param reports the statuses in each report, such as `200,500 500`. `r` marks a refusal before a revision was chosen */
+/**
+ * @param reports the statuses in each report, such as `200,500 500`. `r` marks a refusal before a revision
+ *   was chosen
+ */
 function runOf(reports: string, everyMs: number): FailureRun {
   const meter = new RequestMeter();
   let run = NO_RUN;

@@ -1,4 +1,7 @@
-/** The headers by which the adapter of a Lambda project admits a function, for each release's adapter and each access. */
+/**
+ * The headers by which the adapter of a Lambda project admits a function, for each release's adapter and each
+ * access.
+ */
 import { describe, expect, it } from 'vitest';
 import { routeProtectionOf } from '../../../src/core/model/functions/protected-routes.ts';
 import type { RoutedRevision } from '../../../src/core/model/function.ts';

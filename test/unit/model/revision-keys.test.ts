@@ -1,4 +1,6 @@
-/** The promises of the table of revision keys, checked for every optional key. A new key needs no line here. */
+/**
+ * The promises of the table of revision keys, checked for every optional key. A new key needs no line here.
+ */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { documentFromWire, documentToWire } from '../../../src/api/resources/documents/document.ts';

@@ -1,4 +1,7 @@
-/** The catalogue of planted bugs against the sources of today: a refactoring may not make one of them vanish unnoticed. */
+/**
+ * The catalogue of planted bugs against the sources of today: a refactoring may not make one of them vanish
+ * unnoticed.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

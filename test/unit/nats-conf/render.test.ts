@@ -1,4 +1,7 @@
-/** deploy/nats.conf filled in: nothing left open, each user as itself only. What a server makes of it: test/integration. */
+/**
+ * deploy/nats.conf filled in: nothing left open, each user as itself only. What a server makes of it:
+ * test/integration.
+ */
 import { describe, expect, it } from 'vitest';
 import {
   natsConfTemplate,

@@ -1,4 +1,6 @@
-/** Dockerfile builds. Docker needs a daemon, so a script with the behaviour of its builders stands in for it. */
+/**
+ * Dockerfile builds. Docker needs a daemon, so a script with the behaviour of its builders stands in for it.
+ */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';

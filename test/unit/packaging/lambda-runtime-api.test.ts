@@ -1,4 +1,7 @@
-/** A program that is a client of Lambda's Runtime API gets the events, errors and timeouts of any Lambda handler. */
+/**
+ * A program that is a client of Lambda's Runtime API gets the events, errors and timeouts of any Lambda
+ * handler.
+ */
 import { expect, it } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';

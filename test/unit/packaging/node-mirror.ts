@@ -1,4 +1,7 @@
-/** The files of a mirror of Node's releases. Each release is this Node, with the variable RELEASE set to its name. */
+/**
+ * The files of a mirror of Node's releases. Each release is this Node, with the variable RELEASE set to its
+ * name.
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { create } from 'tar';

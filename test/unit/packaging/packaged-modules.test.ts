@@ -1,4 +1,6 @@
-/** Modules as people bring them: with optional drivers, addons, assets, and files that they read at run time. */
+/**
+ * Modules as people bring them: with optional drivers, addons, assets, and files that they read at run time.
+ */
 import { readdirSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageFunction } from '../../../src/packaging/package-function.ts';

@@ -1,4 +1,7 @@
-/** A packaged Python project has its metadata and its scripts. Its build backend is among its files, so no index is needed. */
+/**
+ * A packaged Python project has its metadata and its scripts. Its build backend is among its files, so no
+ * index is needed.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { extract } from 'tar';

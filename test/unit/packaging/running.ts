@@ -1,4 +1,7 @@
-/** Runs an artifact in a process of its own. For adapters, which change globals, look at the process's pending work, or exit. */
+/**
+ * Runs an artifact in a process of its own. For adapters, which change globals, look at the process's pending
+ * work, or exit.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

@@ -14,13 +14,19 @@ import { readExamples, writeExample, type Example } from '../../golden/projects/
 import { finished, type Target } from './finished.ts';
 import { folder, project } from './served.ts';
 
-/** The only differences in files. Each example has these files, and only a deployment without a build may package them. */
+/**
+ * The only differences in files. Each example has these files, and only a deployment without a build may
+ * package them.
+ */
 const ALLOWED = {
   '.tool/state': 'a build does not get the hidden directories that Git ignores',
   'tsconfig.tsbuildinfo': 'a build does not get the records of earlier builds',
   'node_modules/unlisted/index.js': 'a build installs only the packages that package.json lists',
 };
-/** The only differences in packages: code of a dependency, for which only a deployment without a build keeps a tool. */
+/**
+ * The only differences in packages: code of a dependency, for which only a deployment without a build keeps a
+ * tool.
+ */
 const ALLOWED_TOOLS = {
   'a build keeps only unconditional imports': 'try { require("tool") } catch {}',
   'after a build script, a server needs its compiler only for development': 'if (isLocal) require("vite")',

@@ -1,4 +1,6 @@
-/** A failed start of another platform's code gets a hint that names what that platform would have supplied. */
+/**
+ * A failed start of another platform's code gets a hint that names what that platform would have supplied.
+ */
 import { expect, it } from 'vitest';
 import { startFailureHint } from '../../../src/packaging/formats/start-failures.ts';
 import { packageFunction } from '../../../src/packaging/package-function.ts';

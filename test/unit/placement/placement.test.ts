@@ -13,7 +13,8 @@ import { prng } from '../../../src/lib/prng.ts';
 import { fleet, request, take, worker, type Worker } from './fixtures.ts';
 
 describe("the scores are kube-scheduler's", () => {
-  // Computed by hand from its formulas; kube cuts to whole numbers at the end (and each resource's share before).
+  // Computed by hand from its formulas; kube cuts to whole numbers at the end (and each resource's share
+  // before).
   it.each([
     // capacity       allocated      request        least  most   balanced
     ['4000/10000', '0/0', '3000/5000', 37.5, 62.5, 87.5],

@@ -1,4 +1,7 @@
-/** A machine for provisioning: real files below a temporary directory, with commands and a network that the test makes. */
+/**
+ * A machine for provisioning: real files below a temporary directory, with commands and a network that the
+ * test makes.
+ */
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -22,7 +25,9 @@ interface MachineOptions {
 /** Of the test that runs. */
 export let root = '';
 
-/** Each test file calls it: files share this module, so hooks at its top level would apply only to the first. */
+/**
+ * Each test file calls it: files share this module, so hooks at its top level would apply only to the first.
+ */
 export function useRoot(): void {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'baton-provision-'));

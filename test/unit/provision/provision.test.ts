@@ -1,4 +1,7 @@
-/** Where a server comes from: the first step that gives a running binary wins, and each reason for "no" is told. */
+/**
+ * Where a server comes from: the first step that gives a running binary wins, and each reason for "no" is
+ * told.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

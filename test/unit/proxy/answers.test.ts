@@ -1,4 +1,7 @@
-/** What a caller reads on its connection, byte for byte, when it or its function does something out of the ordinary. */
+/**
+ * What a caller reads on its connection, byte for byte, when it or its function does something out of the
+ * ordinary.
+ */
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { SocketFront } from '../../../src/proxy/server/front.ts';

@@ -1,4 +1,7 @@
-/** Node accepts one connection in a turn of its loop: while callers connect, requests wait, so that the turns are short. */
+/**
+ * Node accepts one connection in a turn of its loop: while callers connect, requests wait, so that the turns
+ * are short.
+ */
 import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Arrivals } from '../../../src/proxy/server/arrivals.ts';

@@ -1,4 +1,7 @@
-/** Healthy programs close connections when they like: after an answer, with an upload unread, or after a second without a request. */
+/**
+ * Healthy programs close connections when they like: after an answer, with an upload unread, or after a
+ * second without a request.
+ */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';

@@ -8,7 +8,9 @@ export const hasCurl: boolean = String(spawnSync('curl', ['--version']).stdout).
 export const PROTOCOLS = { 'HTTP/1.1': '--http1.1', 'HTTP/2': '--http2-prior-knowledge' } as const;
 
 export interface Download {
-  /** Resolves when the first bytes of the body have arrived. curl then reads only until its output is full. */
+  /**
+   * Resolves when the first bytes of the body have arrived. curl then reads only until its output is full.
+   */
   readonly begun: Promise<unknown>;
   /** Reads the rest. */
   finish(): Promise<{ readonly exitCode: number; readonly head: string; readonly body: string }>;

@@ -1,4 +1,6 @@
-/** A sandbox behind its worker's entry is what it is without, to a data plane. Tunnels are in tunnels.test.ts. */
+/**
+ * A sandbox behind its worker's entry is what it is without, to a data plane. Tunnels are in tunnels.test.ts.
+ */
 import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';

@@ -1,4 +1,7 @@
-/** A program that is busy for a moment, with a small backlog: the kernel drops what asks for a connection, and the asker repeats it after a second. */
+/**
+ * A program that is busy for a moment, with a small backlog: the kernel drops what asks for a connection, and
+ * the asker repeats it after a second.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Worker } from 'node:worker_threads';

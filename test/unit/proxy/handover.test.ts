@@ -1,4 +1,7 @@
-/** Sockets that a worker hands to a data plane of its host. The tests of tunnels, gRPC and reused connections also run on them. */
+/**
+ * Sockets that a worker hands to a data plane of its host. The tests of tunnels, gRPC and reused connections
+ * also run on them.
+ */
 import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { createServer as createHttpServer, type ServerResponse } from 'node:http';

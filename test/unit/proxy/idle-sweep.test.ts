@@ -3,7 +3,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
 
-/** Leaves one idle connection to a new server, which announces this timeout. The client keeps it for a second less. */
+/**
+ * Leaves one idle connection to a new server, which announces this timeout. The client keeps it for a second
+ * less.
+ */
 async function leaveIdle(
   upstream: SocketUpstream,
   seconds: number,

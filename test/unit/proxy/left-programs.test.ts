@@ -1,4 +1,7 @@
-/** Servers that close their side as soon as their caller's closes, with the request still running: a slot must not be free before its end. */
+/**
+ * Servers that close their side as soon as their caller's closes, with the request still running: a slot must
+ * not be free before its end.
+ */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';

@@ -56,7 +56,10 @@ interface Live {
   /** Of the data plane. */
 }
 
-/** It knows one function, `ant`, with one sandbox at the given address; or with another data plane, at `peer`, that owns it. */
+/**
+ * It knows one function, `ant`, with one sandbox at the given address; or with another data plane, at `peer`,
+ * that owns it.
+ */
 export async function livePlane(
   sandbox: SandboxAddress,
   peer?: string,

@@ -1,4 +1,7 @@
-/** What comes before and behind an answer, byte for byte: interim answers and trailers, straight from the sandbox and through the owner. */
+/**
+ * What comes before and behind an answer, byte for byte: interim answers and trailers, straight from the
+ * sandbox and through the owner.
+ */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';

@@ -107,7 +107,9 @@ function call(): Promise<string> {
   });
 }
 
-/** Status with the body, or with the platform's reason and its message; before it that of an interim answer. */
+/**
+ * Status with the body, or with the platform's reason and its message; before it that of an interim answer.
+ */
 function told(text: string): string {
   const [interim] = /^HTTP\/1\.1 1.*?\r\n\r\n/s.exec(text) ?? [];
   if (interim !== undefined) return `${interim.slice(9, 12)} ${told(text.slice(interim.length))}`;

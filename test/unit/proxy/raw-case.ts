@@ -9,5 +9,8 @@ export const post = (body: string, ...headers: string[]): string =>
 export const chunked = (body: string): string => post(body, 'transfer-encoding: chunked');
 export const many = (count: number): string[] => Array.from({ length: count }, () => 'a: b');
 
-/** The sandbox: method, target, header `x`, body and trailers of each request. The caller: each status, with the platform's reason. */
+/**
+ * The sandbox: method, target, header `x`, body and trailers of each request. The caller: each status, with
+ * the platform's reason.
+ */
 export type RawCase = readonly [title: string, bytes: string, sandbox: string, caller: string];

@@ -7,7 +7,10 @@ import { livePlane } from './live-plane.ts';
 import { BODIES } from './raw-bodies.ts';
 import { HEADS } from './raw-heads.ts';
 
-/** Follows each case on its connection. It is served if the connection is still in order, and after the others, because it is not safe. */
+/**
+ * Follows each case on its connection. It is served if the connection is still in order, and after the
+ * others, because it is not safe.
+ */
 const NEXT = 'POST /next HTTP/1.1\r\nhost: ant\r\nconnection: close\r\n\r\n';
 
 let sandbox: Server;

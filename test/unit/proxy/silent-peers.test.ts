@@ -1,4 +1,6 @@
-/** Verdicts over real sockets. The test moves the watch's clock, so the speed of the machine decides nothing. */
+/**
+ * Verdicts over real sockets. The test moves the watch's clock, so the speed of the machine decides nothing.
+ */
 import { once } from 'node:events';
 import { createServer as createHttpServer, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';

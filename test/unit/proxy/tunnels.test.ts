@@ -1,4 +1,7 @@
-/** Requests to change to another protocol, and the tunnels that they become: straight to the sandbox, and through the owner of its revision. */
+/**
+ * Requests to change to another protocol, and the tunnels that they become: straight to the sandbox, and
+ * through the owner of its revision.
+ */
 import { createHash } from 'node:crypto';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -44,7 +47,10 @@ let other: DataPlane;
 let tlsOwner: DataPlane;
 let tlsOther: DataPlane;
 let direct: DataPlane;
-/** The same with the default limits, since a large transfer on a busy machine may pause for longer than IDLE_MS. */
+/**
+ * The same with the default limits, since a large transfer on a busy machine may pause for longer than
+ * IDLE_MS.
+ */
 let patient: Record<'owner' | 'other' | 'tlsOwner' | 'tlsOther' | 'direct', DataPlane>;
 
 beforeAll(async () => {
@@ -192,7 +198,8 @@ describe.each([
         from?.socket.end(bytes);
         const heard = createHash('sha256');
         to?.socket.removeAllListeners('data').pause();
-        // By default the end of the iteration would destroy the socket, with the bytes that it has not sent yet.
+        // By default the end of the iteration would destroy the socket, with the bytes that it has not sent
+        // yet.
         for await (const piece of to?.socket.iterator({ destroyOnReturn: false }) ?? [])
           heard.update(piece as Buffer);
         expect(heard.digest('hex')).toBe(digest);

@@ -83,7 +83,8 @@ it('unread bodies use up the budget, later ones get the default window, and all 
     LONG_MS,
     () => streams.filter((stream) => stream.readableLength > 0).length === 4,
   );
-  // A paused stream reads until its buffer is full. From Node 22 on, that buffer is one byte larger than a window.
+  // A paused stream reads until its buffer is full. From Node 22 on, that buffer is one byte larger than a
+  // window.
   const windowsEach = Math.ceil((streams[0]?.readableHighWaterMark ?? 0) / 65_535);
   expect(held()).toBeLessThanOrEqual(MIB + 3 * windowsEach * 65_535);
   isRead = true;

@@ -1,4 +1,7 @@
-/** What not every member has announced to understand is not proposed: one that cannot apply it would have to stop. */
+/**
+ * What not every member has announced to understand is not proposed: one that cannot apply it would have to
+ * stop.
+ */
 import { expect, test } from 'vitest';
 import { OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
 import { Duet } from './duet.ts';

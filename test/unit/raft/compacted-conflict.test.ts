@@ -1,4 +1,7 @@
-/** A follower whose log ends where the leader's begins, with an entry that lost: it needs the snapshot, not the next append. */
+/**
+ * A follower whose log ends where the leader's begins, with an entry that lost: it needs the snapshot, not
+ * the next append.
+ */
 import { expect, it } from 'vitest';
 import { Raft } from '../../../src/core/raft/raft.ts';
 import type { LogEntry, RaftBody, RaftMessage, Snapshot } from '../../../src/core/raft/types.ts';
@@ -37,7 +40,10 @@ function replica(id: ReplicaId, { term, commit, snapshot, entries }: Stored): Ra
   );
 }
 
-/** Everything the two say to each other until they fall silent; disks are immediate. @returns the bodies that r1 sent */
+/**
+ * Everything the two say to each other until they fall silent; disks are immediate.
+ * @returns the bodies that r1 sent
+ */
 function converse(leader: Raft, follower: Raft, nowMs: number): RaftBody[] {
   const sent: RaftBody[] = [];
   let waiting: RaftMessage[] = [];

@@ -1,6 +1,6 @@
 /**
- * A replica that lost its directory lost its last incarnation with it. If its clock was set back meanwhile, its messages look like those of an
- * earlier incarnation; its peers tell it so, and it takes a later one.
+ * A replica that lost its directory lost its last incarnation with it. If its clock was set back meanwhile,
+ * its messages look like those of an earlier incarnation; its peers tell it so, and it takes a later one.
  */
 import { expect, it } from 'vitest';
 import type { Raft } from '../../../src/core/raft/raft.ts';

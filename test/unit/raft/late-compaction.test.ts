@@ -1,4 +1,6 @@
-/** A replica's own snapshot that is stored only after a newer one came from the leader: the newer one stays. */
+/**
+ * A replica's own snapshot that is stored only after a newer one came from the leader: the newer one stays.
+ */
 import { expect, it } from 'vitest';
 import { RaftLog } from '../../../src/core/raft/log.ts';
 import type { LogEntry, Snapshot } from '../../../src/core/raft/types.ts';

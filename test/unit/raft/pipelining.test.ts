@@ -1,4 +1,7 @@
-/** How a leader feeds a follower that keeps up: at once, then as fast as it answers, with all that gathered meanwhile. */
+/**
+ * How a leader feeds a follower that keeps up: at once, then as fast as it answers, with all that gathered
+ * meanwhile.
+ */
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import { Duet } from './duet.ts';

@@ -1,4 +1,7 @@
-/** A snapshot from the leader is like any write: nothing is said on the strength of it before the store has confirmed it. */
+/**
+ * A snapshot from the leader is like any write: nothing is said on the strength of it before the store has
+ * confirmed it.
+ */
 import { describe, expect, it } from 'vitest';
 import type { Raft } from '../../../src/core/raft/raft.ts';
 import { foundedBy } from '../../../src/core/raft/membership.ts';

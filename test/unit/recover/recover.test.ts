@@ -1,4 +1,7 @@
-/** `baton bootstrap` is done once; `baton recover --force`: replicas that are to go on together must come to one epoch. */
+/**
+ * `baton bootstrap` is done once; `baton recover --force`: replicas that are to go on together must come to
+ * one epoch.
+ */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

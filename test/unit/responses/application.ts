@@ -24,7 +24,10 @@ export function bodyOf({ pieces }: Scenario): Buffer {
 /** One expected request. */
 export interface Play {
   readonly scenario: Scenario;
-  /** Resolves when the client has the head and this many decoded bytes. Undefined: something on the way buffers. */
+  /**
+   * Resolves when the client has the head and this many decoded bytes. Undefined: something on the way
+   * buffers.
+   */
   readonly untilReceived: ((bytes: number) => Promise<void>) | undefined;
   wasRequested: boolean;
 }
@@ -63,7 +66,8 @@ export class Application {
 }
 
 async function respond({ scenario, untilReceived }: Play, response: ServerResponse): Promise<void> {
-  // A client that has all declared bytes reuses the connection, while the previous response may still wait for its end.
+  // A client that has all declared bytes reuses the connection, while the previous response may still wait
+  // for its end.
   if (response.socket === null) await once(response, 'socket');
   const { pieces, trailer, ending } = scenario;
   const { parts, end } = encoded(scenario);

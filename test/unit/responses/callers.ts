@@ -104,7 +104,8 @@ async function goProxy(place: Place): Promise<Omit<Caller, 'name'>> {
     // It flushes only responses without a length.
     buffers: ({ framing }) => framing === 'length',
     decodesGzip: true,
-    // Depending on the time of its first flush, it adds a missing type or length, and loses the head of a response that breaks off.
+    // Depending on the time of its first flush, it adds a missing type or length, and loses the head of a
+    // response that breaks off.
     ignoreOwn(seen, { headers, framing }) {
       if (framing !== 'length') seen.headers.delete('content-length');
       if (valueOf(headers, 'content-type') === undefined) seen.headers.delete('content-type');
@@ -137,7 +138,10 @@ async function nginx(place: Place, directives: string): Promise<Omit<Caller, 'na
   };
 }
 
-/** Starts one proxy for each origin of the stage. @returns Node's client, which sends each request through the proxy of its origin */
+/**
+ * Starts one proxy for each origin of the stage.
+ * @returns Node's client, which sends each request through the proxy of its origin
+ */
 async function behindProxy(
   { stage, directory, ca, signal }: Place,
   commandOf: (socket: string, origin: string, home: string) => readonly string[],

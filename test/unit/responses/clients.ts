@@ -1,4 +1,7 @@
-/** The HTTP clients of Node, curl, Go and Python, behind one interface. Each decodes gzip with its own library. */
+/**
+ * The HTTP clients of Node, curl, Go and Python, behind one interface. Each decodes gzip with its own
+ * library.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';

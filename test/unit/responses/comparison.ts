@@ -1,6 +1,6 @@
 /**
- * The differential test of responses. Each scenario is fetched directly, and through baton with and without compression and a split. The
- * client must see the same, apart from the table in permitted.ts.
+ * The differential test of responses. Each scenario is fetched directly, and through baton with and without
+ * compression and a split. The client must see the same, apart from the table in permitted.ts.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { bodyOf } from './application.ts';
@@ -102,7 +102,9 @@ export class Comparison {
   }
 }
 
-/** baton discards this response and asks the other revision, so the application cannot wait for the client. */
+/**
+ * baton discards this response and asks the other revision, so the application cannot wait for the client.
+ */
 function isMissingScript({ purpose, status, headers }: Scenario): boolean {
   return (
     purpose === 'script' &&

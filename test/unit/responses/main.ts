@@ -1,4 +1,7 @@
-/** `npm run test:responses -- [--responses 5000] [--seed N] [--only CALLER]`: the differential test, with more responses than in the gate. */
+/**
+ * `npm run test:responses -- [--responses 5000] [--seed N] [--only CALLER]`: the differential test, with more
+ * responses than in the gate.
+ */
 import { randomInt } from 'node:crypto';
 import { isOnPath } from '../../../src/os/machine.ts';
 import { Flags } from '../../setup/flags.ts';

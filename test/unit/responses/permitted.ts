@@ -1,4 +1,7 @@
-/** The only ways in which a response through baton may differ from the application's own. docs/reference/requests.md shows this table. */
+/**
+ * The only ways in which a response through baton may differ from the application's own.
+ * docs/reference/requests.md shows this table.
+ */
 import { MIN_BODY_BYTES } from '../../../src/data-plane/compression/rules.ts';
 import type { Observation } from './observation.ts';
 import type { Scenario } from './scenarios.ts';
@@ -20,7 +23,9 @@ export interface Pair extends Deployment {
 export interface PermittedDifference {
   readonly difference: string;
   readonly reason: string;
-  /** Removes the difference from `baton`, if it is the permitted one. Undefined: no scenario compares this. */
+  /**
+   * Removes the difference from `baton`, if it is the permitted one. Undefined: no scenario compares this.
+   */
   readonly undo?: (pair: Pair) => void;
 }
 
@@ -118,7 +123,8 @@ export const PERMITTED: readonly PermittedDifference[] = [
     reason: 'A plain range must not continue compressed bytes',
     undo(pair) {
       const etag = textOf(pair.baton, 'etag');
-      // A short body is compressed only if it arrives after its head, so two responses can have different forms.
+      // A short body is compressed only if it arrives after its head, so two responses can have different
+      // forms.
       if (pair.compresses && etag !== pair.firstEtag && pair.sent.length < MIN_BODY_BYTES)
         undoMissed304(pair);
       const own = etag?.replace(/^(".*)-baton-gzip"$/, '$1"');

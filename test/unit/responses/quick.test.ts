@@ -1,4 +1,7 @@
-/** The part of the differential test that needs only Node. callers.system.test.ts has the other clients, the proxies and TLS. */
+/**
+ * The part of the differential test that needs only Node. callers.system.test.ts has the other clients, the
+ * proxies and TLS.
+ */
 import { expect, it, onTestFinished } from 'vitest';
 import { nodeClient } from './clients.ts';
 import { Comparison, summaryOf } from './comparison.ts';

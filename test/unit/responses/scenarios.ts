@@ -3,7 +3,10 @@ import fc from 'fast-check';
 
 export type Header = readonly [name: string, value: string];
 
-/** What the application does after it has written the head or a piece. `received`: it waits until the client has that. */
+/**
+ * What the application does after it has written the head or a piece. `received`: it waits until the client
+ * has that.
+ */
 export type Pause = 'none' | 'short' | 'received';
 
 export interface Scenario {

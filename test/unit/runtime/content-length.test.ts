@@ -1,4 +1,6 @@
-/** A function that gives its response a content-length: often that of another one, whose headers it copied. */
+/**
+ * A function that gives its response a content-length: often that of another one, whose headers it copied.
+ */
 import { createServer, request, type IncomingMessage, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** The deferred `Request`, `Response` and `Headers` behave as Node's own. Run this file on each supported version of Node. */
+/**
+ * The deferred `Request`, `Response` and `Headers` behave as Node's own. Run this file on each supported
+ * version of Node.
+ */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';

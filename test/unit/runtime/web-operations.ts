@@ -1,4 +1,7 @@
-/** Random programs over requests, responses and headers. They are data, so the same program runs with two sets of classes. */
+/**
+ * Random programs over requests, responses and headers. They are data, so the same program runs with two sets
+ * of classes.
+ */
 import { inspect } from 'node:util';
 import fc from 'fast-check';
 import type { WebClasses } from '../../../src/runtime/web-classes.ts';

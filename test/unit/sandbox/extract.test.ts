@@ -69,7 +69,10 @@ it('counts the directories that an archive does not list', async () => {
   await expect(unpack(tarOf([{ path: `${'b/'.repeat(100)}file` }]))).rejects.toThrow('file limit');
 });
 
-/** A file of 500,000 bytes with a hole, from `tar -cz --sparse --format=FORMAT`. Only GNU's tar has that option. */
+/**
+ * A file of 500,000 bytes with a hole, from `tar -cz --sparse --format=FORMAT`. Only GNU's tar has that
+ * option.
+ */
 const SPARSE = {
   gnu: 'H4sIAAAAAAACA+3QSwrCMBQF0CwlS2gkmoW4AgcFB0KgjeDyLYrgBxUqCsI5k/tIwgvcbd31Y/iubrLK+ZSTu0zXZ+c5LUtJIa7DD+zHthliDEOt7dW7d/cftfOskVQWXc637cz64LLoQesPLQAAAAAAAAAAAPB3jmv++BsAKAAA',
   pax: 'H4sIAAAAAAACA+3UzUrEMBQF4KzzFH2CNP+ZLrpVVyKIDxA0YKUzHZIIxac3E0VKhXEzDgxzvk3KvYGS3p6w9sHPd8G/hJja12kMiZwcL6zWdS3WK5fK/TzXuhDSGdLM5AzeU/axvJ5cJymb2/snlvY+psC2/m2KvaCr6rArVU6lWVZ3fhv6+sdQxZeNGPyYho/QmzrOQ9fnoWwWruu4sUYptlFOG+FUd+g+/+6q2t1QAv+LtWVyj3VwN8MYmLBS2xNfBMfzL8TyLvjKv5HWkYafM/9xmvKxfX/114e7lPxTTjXvLP0OK0fkrkoOc8ZXAAAAAAAAAAAAAAAAAAAAuGyfIF47YgAoAAA=',

@@ -115,7 +115,8 @@ describe('ports for programs', () => {
       const clock = manualClock();
       const before = new PortCursor(directory, range, clock, prng(seed));
       const longRunning = await before.take(HOST);
-      // Many laps later the blocks of all others have been forgotten and named again, the last at a place that differs.
+      // Many laps later the blocks of all others have been forgotten and named again, the last at a place
+      // that differs.
       for (let lap = 0; lap < 5; lap++) {
         const taken: number[] = [];
         for (let i = 0; i < 40 + 8 * seed; i++) taken.push(await before.take(HOST));

@@ -1,4 +1,7 @@
-/** R8 binds a data plane only once a leader has confirmed its tables: before that it serves from its file, as promised. */
+/**
+ * R8 binds a data plane only once a leader has confirmed its tables: before that it serves from its file, as
+ * promised.
+ */
 import { expect, it } from 'vitest';
 import { prng } from '../../../src/lib/prng.ts';
 import { Clients } from '../../sim/clients.ts';

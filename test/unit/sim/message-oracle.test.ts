@@ -1,4 +1,6 @@
-/** The simulator's witness of messages sees each breach that it is there for, and none where there is none. */
+/**
+ * The simulator's witness of messages sees each breach that it is there for, and none where there is none.
+ */
 import { describe, expect, it } from 'vitest';
 import type { RaftBody, RaftMessage } from '../../../src/core/raft/types.ts';
 import { LogOracle } from '../../sim/log-oracle.ts';

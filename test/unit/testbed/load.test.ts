@@ -1,4 +1,7 @@
-/** An open loop sends when a request is due, and counts its latency from then. A closed loop waits for each response. */
+/**
+ * An open loop sends when a request is due, and counts its latency from then. A closed loop waits for each
+ * response.
+ */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Load, poissonArrivals, runOpenLoop, steadily, type Sample } from '../../../cluster/testbed/load.ts';
 import { prng } from '../../../src/lib/prng.ts';

@@ -1,4 +1,7 @@
-/** The clients that a replica serves, by certificate, key and token; and clients that know only the authority's fingerprint. */
+/**
+ * The clients that a replica serves, by certificate, key and token; and clients that know only the
+ * authority's fingerprint.
+ */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** The ticks of a schedule: its timetable, and the decisions over outages, overlaps and changes of the clock. */
+/**
+ * The ticks of a schedule: its timetable, and the decisions over outages, overlaps and changes of the clock.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { tickText, timetableOf } from '../../../src/api/resources/function-keys/timetable.ts';

@@ -1,4 +1,6 @@
-/** The chat formats against the limits in their documents, which formats.ts cites; and the HTTP of a delivery. */
+/**
+ * The chat formats against the limits in their documents, which formats.ts cites; and the HTTP of a delivery.
+ */
 import { expect, it, onTestFinished } from 'vitest';
 import { callWebhook } from '../../../src/adapters/webhooks/webhooks.ts';
 import { parseReceiver } from '../../../src/api/resources/receiver.ts';

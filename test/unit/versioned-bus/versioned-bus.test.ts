@@ -1,4 +1,7 @@
-/** Neighbouring versions of the bus understand each other; messages of others are ignored, and the log says what to do. */
+/**
+ * Neighbouring versions of the bus understand each other; messages of others are ignored, and the log says
+ * what to do.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import { versionedBus } from '../../../src/adapters/versioned-bus/versioned-bus.ts';

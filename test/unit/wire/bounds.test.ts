@@ -279,7 +279,9 @@ describe('a report', () => {
   );
 });
 
-/** With the longest names and numbers, and as many revisions. All of them have traffic, and half of them tags. */
+/**
+ * With the longest names and numbers, and as many revisions. All of them have traffic, and half of them tags.
+ */
 function longest(name: string, revisions: number): RoutedFunction {
   const most = Number.MAX_SAFE_INTEGER;
   const ids = Array.from({ length: revisions }, (_, i) => revisionId(most - i));

@@ -1,6 +1,7 @@
 /**
- * What holds for every codec: a value comes back as it was, a newer sender's extra fields do no harm (in what is replicated they are
- * refused), a newer sender's kinds are refused as such, and no bytes whatever throw anything but a WireError.
+ * What holds for every codec: a value comes back as it was, a newer sender's extra fields do no harm (in what
+ * is replicated they are refused), a newer sender's kinds are refused as such, and no bytes whatever throw
+ * anything but a WireError.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -25,7 +26,9 @@ function verdict(codec: Codec, bytes: Uint8Array): string {
   }
 }
 
-/** As a newer version would write it: with a field that this one does not know in every message, however deep. */
+/**
+ * As a newer version would write it: with a field that this one does not know in every message, however deep.
+ */
 function withUnknownFields(codec: Codec, bytes: Uint8Array): Uint8Array {
   const varint = (1_000 << 3) | 0;
   const delimited = (1_001 << 3) | 2;

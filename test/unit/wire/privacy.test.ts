@@ -1,4 +1,6 @@
-/** What a function runs and what it knows is told to workers alone: data planes stand in front of everybody. */
+/**
+ * What a function runs and what it knows is told to workers alone: data planes stand in front of everybody.
+ */
 import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,7 @@
-/** What a worker remembers is there when it was told so, whatever moment takes its power; and nothing else is ever believed. */
+/**
+ * What a worker remembers is there when it was told so, whatever moment takes its power; and nothing else is
+ * ever believed.
+ */
 import { expect, it } from 'vitest';
 import { seal } from '../../../src/adapters/log-file/records.ts';
 import { workerStateFile, workerStateSchema } from '../../../src/adapters/worker-state/worker-state.ts';

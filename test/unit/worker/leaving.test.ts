@@ -1,4 +1,7 @@
-/** A worker that is stopped: nobody comes to its sandboxes any more before they end, and what they are at they finish. */
+/**
+ * A worker that is stopped: nobody comes to its sandboxes any more before they end, and what they are at they
+ * finish.
+ */
 import { beforeEach, expect, it } from 'vitest';
 import { MemoryBroker } from '../../../src/adapters/memory-bus/broker.ts';
 import type { SandboxStatus } from '../../../src/core/model/sandbox.ts';

@@ -1,4 +1,7 @@
-/** The output of sandboxes is written and exported beside their work. A disk or a collector that fails costs only output. */
+/**
+ * The output of sandboxes is written and exported beside their work. A disk or a collector that fails costs
+ * only output.
+ */
 import { once } from 'node:events';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

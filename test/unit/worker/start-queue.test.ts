@@ -2,7 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { StartQueue } from '../../../src/core/worker/start-queue.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 
-/** A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second revision. A caller waits for those with `-awaited`, and 8 for those with `-awaited8`. */
+/**
+ * A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second
+ * revision. A caller waits for those with `-awaited`, and 8 for those with `-awaited8`.
+ */
 function queueOf(ids: string) {
   const queue = new StartQueue(2, () => 0);
   const startOf = (id: string) => ({

@@ -1,7 +1,10 @@
 /** The code that callers get while a revision with traffic has no sandbox. */
 import type { api } from '../../lib/api.ts';
 
-/** The percentage of the requests that a revision serves now. @param chosen the one that the function's routes give it */
+/**
+ * The percentage of the requests that a revision serves now.
+ * @param chosen the one that the function's routes give it
+ */
 export function servedShare(
   { fallback }: { readonly fallback?: api.Fallback | undefined },
   revision: number,

@@ -74,7 +74,10 @@ function Fallback({ of, name }: { of: api.Fallback; name: string }): VNode {
   );
 }
 
-/** The URL of a site or a program. For a handler: its own domain if it has one, otherwise its URL at a data plane. */
+/**
+ * The URL of a site or a program. For a handler: its own domain if it has one, otherwise its URL at a data
+ * plane.
+ */
 function addressOf(fn: api.FunctionMessage): string | undefined {
   if (fn.spec?.web === false) return undefined;
   if (fn.applicationUrl !== undefined) return fn.applicationUrl;

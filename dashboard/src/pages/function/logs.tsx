@@ -63,7 +63,10 @@ export function Logs({ fn: { name } }: TabProps): VNode {
   );
 }
 
-/** Lines of one millisecond may lie on both sides of the cut, so that millisecond is shown again, unless it fills the page. */
+/**
+ * Lines of one millisecond may lie on both sides of the cut, so that millisecond is shown again, unless it
+ * fills the page.
+ */
 function earlierOf({ rows }: Lines, { untilMs = Infinity }: Range): string {
   return hrefWith({ to: iso(Math.min(Math.ceil(rows[0]?.wallMs ?? 0), untilMs - 1)) });
 }

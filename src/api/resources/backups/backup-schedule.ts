@@ -101,7 +101,10 @@ export function parseSchedule(request: ScheduleRequest): NewSchedule {
   );
 }
 
-/** Fills the omitted fields of a request from the stored schedule. The client's defaults count only for another bucket. */
+/**
+ * Fills the omitted fields of a request from the stored schedule. The client's defaults count only for
+ * another bucket.
+ */
 export function withStored(request: ScheduleRequest, stored: NewSchedule | undefined): ScheduleRequest {
   if (stored === undefined) return request;
   const location = request.location || urlOf(stored);

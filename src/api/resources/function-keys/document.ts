@@ -1,6 +1,7 @@
 /**
- * The schema of a function document. Each key's schema holds its text (lib/key-text.ts) and its `section` of docs/reference/function-keys.md.
- * That page and baton.schema.json are generated from them. spec.ts parses with this schema, and checks the rules between keys.
+ * The schema of a function document. Each key's schema holds its text (lib/key-text.ts) and its `section` of
+ * docs/reference/function-keys.md. That page and baton.schema.json are generated from them. spec.ts parses
+ * with this schema, and checks the rules between keys.
  */
 import { z } from 'zod';
 import type { SpecPart } from '../../../core/model/functions/revision-keys.ts';

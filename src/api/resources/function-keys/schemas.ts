@@ -18,7 +18,10 @@ export const map = (names: z.ZodString, values: z.ZodString): z.ZodType<readonly
         .sort((a, b) => (a.name < b.name ? -1 : 1)),
     );
 
-/** A schema for each key. An optional key must have no default, which would change the hashes of stored functions. */
+/**
+ * A schema for each key. An optional key must have no default, which would change the hashes of stored
+ * functions.
+ */
 export type Schemas<Part> = {
   readonly [Key in keyof Required<Part>]: undefined extends Part[Key]
     ? z.ZodOptional<z.ZodType<Part[Key]>>

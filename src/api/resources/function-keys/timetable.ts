@@ -25,7 +25,8 @@ export function timetableOf(schedule: Schedule): Timetable {
   const { timeZone } = schedule;
   const cron = new Cron(schedule.cron, {
     mode: '5-or-6-parts',
-    // As in Vixie cron, `30 2,14 * * *` also runs once on the days when daylight saving begins and ends (croner's README, "Pattern").
+    // As in Vixie cron, `30 2,14 * * *` also runs once on the days when daylight saving begins and ends
+    // (croner's README, "Pattern").
     fixedTimeRule: 'no-wildcard',
     ...(timeZone === undefined ? { utcOffset: 0 } : { timezone: timeZone }),
   });

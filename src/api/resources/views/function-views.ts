@@ -165,7 +165,9 @@ export function changesOf({ name, revisions }: FunctionRecord, { number, spec }:
   return changedKeys(...comparedDocuments({ name, spec: before.spec }, { name, spec }));
 }
 
-/** Compares a deployment with the revision that had the most traffic before it, and with the earlier settings. */
+/**
+ * Compares a deployment with the revision that had the most traffic before it, and with the earlier settings.
+ */
 export function differencesToServed({ record, before, revision, isUnchanged }: PutResult): Differences {
   const { name, routes, previous, revisions, settings } = record;
   const main = routes[0]?.revision;

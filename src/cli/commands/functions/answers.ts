@@ -95,7 +95,8 @@ export async function warnOfCutOff(context: Context, what: string): Promise<void
 }
 
 /**
- * Changes several functions in order. A failure ends the work, unless a later command has only overtaken that function.
+ * Changes several functions in order. A failure ends the work, unless a later command has only overtaken that
+ * function.
  * @throws BatonError that names the failed functions, the changed ones, and their laggards
  */
 export async function oneByOne<

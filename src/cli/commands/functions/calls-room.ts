@@ -1,4 +1,7 @@
-/** The commands of `baton calls` that show and free a function's room in the queue (docs/operate/repairs.md#a-full-queue). */
+/**
+ * The commands of `baton calls` that show and free a function's room in the queue
+ * (docs/operate/repairs.md#a-full-queue).
+ */
 import type { FunctionUsage } from '../../../api/client/client.ts';
 import { functionName } from '../../../lib/ids.ts';
 import type { Context } from '../../context.ts';

@@ -1,4 +1,7 @@
-/** The flags of `baton deploy --canary`, and following a canary to its end. The cluster runs it, so leaving early changes nothing. */
+/**
+ * The flags of `baton deploy --canary`, and following a canary to its end. The cluster runs it, so leaving
+ * early changes nothing.
+ */
 import { Option, type Command } from 'commander';
 import { systemClock } from '../../../os/clock.ts';
 import type { ApiClient, Canary, CanarySteps, PutFunctionReply } from '../../../api/client/client.ts';

@@ -13,7 +13,9 @@ export async function currentFunction(client: ApiClient, name: string): Promise<
   }
 }
 
-/** Within `sharingClients`, the later reads of these functions wait for no round trip, and report any error. */
+/**
+ * Within `sharingClients`, the later reads of these functions wait for no round trip, and report any error.
+ */
 export async function readAhead(
   context: Context,
   names: readonly unknown[],

@@ -80,7 +80,10 @@ async function deleteAll(
   return replies;
 }
 
-/** A Lambda project without routes has no function of its own name. Its functions are then named before the deletion fails. */
+/**
+ * A Lambda project without routes has no function of its own name. Its functions are then named before the
+ * deletion fails.
+ */
 async function projectBeforeDeletion(
   context: Context,
   client: ApiClient,

@@ -1,4 +1,7 @@
-/** Ends the canaries of a project's functions that get no requests, such as a nightly job, by the verdicts on its other functions. */
+/**
+ * Ends the canaries of a project's functions that get no requests, such as a nightly job, by the verdicts on
+ * its other functions.
+ */
 import { systemClock } from '../../../os/clock.ts';
 import type { ApiClient, Canary } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';

@@ -63,7 +63,10 @@ Examples:
     .runs(invoke);
 }
 
-/** As for curl, `NAME;` is a header without a value, and `NAME:` none. @returns name and value, as undici takes them */
+/**
+ * As for curl, `NAME;` is a header without a value, and `NAME:` none.
+ * @returns name and value, as undici takes them
+ */
 function headerOf(text: string): readonly string[] {
   const [, name, separator, value = ''] = /^\s*([\w!#$%&'*+.^`|~-]+)\s*([:;])(.*)$/s.exec(text) ?? [];
   if (name === undefined || (separator === ';' && value !== ''))
@@ -120,7 +123,10 @@ function printAccepted(context: Context, status: number, text: string): void {
   throw new BatonError('unavailable', `the call was not accepted: ${status} ${message ?? ''}`.trimEnd());
 }
 
-/** The option `ca` replaces these, including the file of NODE_EXTRA_CA_CERTS (https://nodejs.org/api/cli.html#node_extra_ca_certsfile). */
+/**
+ * The option `ca` replaces these, including the file of NODE_EXTRA_CA_CERTS
+ * (https://nodejs.org/api/cli.html#node_extra_ca_certsfile).
+ */
 export function defaultAuthorities(): readonly string[] {
   const extra = process.env['NODE_EXTRA_CA_CERTS'] ?? '';
   return existsSync(extra) ? [...rootCertificates, readFileSync(extra, 'utf8')] : rootCertificates;

@@ -1,4 +1,6 @@
-/** `baton key create|list|revoke`: the keys with which callers reach a function (docs/functions/access.md). */
+/**
+ * `baton key create|list|revoke`: the keys with which callers reach a function (docs/functions/access.md).
+ */
 import { BatonError } from '../../../lib/errors.ts';
 import type { Context } from '../../context.ts';
 import { ageText, type Column } from '../../terminal/output.ts';

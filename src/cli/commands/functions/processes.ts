@@ -1,4 +1,7 @@
-/** Waits for a function's background processes after a command has replaced them, so that a crash loop is no success. */
+/**
+ * Waits for a function's background processes after a command has replaced them, so that a crash loop is no
+ * success.
+ */
 import { systemClock } from '../../../os/clock.ts';
 import type { ApiClient, FunctionMessage, ProcessState } from '../../../api/client/client.ts';
 import { BatonError, isTransient } from '../../../lib/errors.ts';

@@ -1,4 +1,7 @@
-/** `baton run` starts a command in a new sandbox of a function. `baton runs` lists and stops such commands, and `baton restart` replaces all sandboxes. */
+/**
+ * `baton run` starts a command in a new sandbox of a function. `baton runs` lists and stops such commands,
+ * and `baton restart` replaces all sandboxes.
+ */
 import { constants } from 'node:os';
 import { Option } from 'commander';
 import { systemClock } from '../../../os/clock.ts';

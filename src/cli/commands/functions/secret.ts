@@ -1,4 +1,7 @@
-/** `baton secret set|list|delete` (docs/functions/variables.md#secrets), and `key|rotate-key` (docs/operate/backup.md#the-key-for-secrets). */
+/**
+ * `baton secret set|list|delete` (docs/functions/variables.md#secrets), and `key|rotate-key`
+ * (docs/operate/backup.md#the-key-for-secrets).
+ */
 import type { Command } from 'commander';
 import { localKeyFile } from '../../../hosting/local/members.ts';
 import {
@@ -225,7 +228,8 @@ async function showKey(context: Context): Promise<void> {
 async function rotateKey(context: Context, skipUnreachable: boolean): Promise<void> {
   const file = context.localCluster() && localKeyFile(context.directory);
   const reply = await context.withClient(async (client) => {
-    // This call comes first, so that the file is left alone if the token may not rotate, or the cluster is down.
+    // This call comes first, so that the file is left alone if the token may not rotate, or the cluster is
+    // down.
     await client.call('getSecretsKey', {});
     if (file !== undefined) addKey(file);
     return client.mutate('rotateSecretsKey', { skipUnreachable: skipUnreachable || file !== undefined });

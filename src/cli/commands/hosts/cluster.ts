@@ -225,7 +225,8 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
   const stopping = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => stopping.abort());
   const wasRunning = isRunning(directory);
-  // If up() fails, it stops the processes that it started; others may belong to another command. With --detach, ready processes keep running.
+  // If up() fails, it stops the processes that it started; others may belong to another command. With
+  // --detach, ready processes keep running.
   const view = await up(directory, options, context.progress, stopping.signal, flags.detach === true);
   let isDown: boolean;
   try {

@@ -1,4 +1,7 @@
-/** `baton generate`: static configuration files for containers and hosts (docs/operate/other-installations.md). */
+/**
+ * `baton generate`: static configuration files for containers and hosts
+ * (docs/operate/other-installations.md).
+ */
 import type * as Generator from '../../../hosting/deployment/generate.ts';
 import { collect } from '../../arguments/flags.ts';
 import type { UserCommand } from '../../user-command.ts';

@@ -1,4 +1,7 @@
-/** The `baton host` commands that work on this machine: init, join, leave, upgrade, reload, run, set-address, set-data-planes and recover (docs/operate/hosts.md). */
+/**
+ * The `baton host` commands that work on this machine: init, join, leave, upgrade, reload, run, set-address,
+ * set-data-planes and recover (docs/operate/hosts.md).
+ */
 import { Option } from 'commander';
 import { atAdoptedLeader } from '../../../hosting/host/setup/adopt.ts';
 import { Agent } from '../../../hosting/host/agent/agent.ts';

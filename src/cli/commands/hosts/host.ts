@@ -1,4 +1,7 @@
-/** `baton host list|remove|rotate-authority`: the commands that act on the whole cluster (docs/operate/hosts.md). */
+/**
+ * `baton host list|remove|rotate-authority`: the commands that act on the whole cluster
+ * (docs/operate/hosts.md).
+ */
 import { systemClock } from '../../../os/clock.ts';
 import { ApiClient, type AuthorityState, type Host, type HostProgress } from '../../../api/client/client.ts';
 import { DEFAULT_PORTS } from '../../../config/jail-network.ts';
@@ -96,9 +99,10 @@ async function list(context: Context): Promise<void> {
 }
 
 /**
- * Polls until `lineOf` is undefined, and prints each new line. The leader completes the change, so an election or a restarting replica
- * only delays the next reply.
- * @param mayTakeLong false: the wait ends if its line does not change. So does the wait for a cluster that does not respond
+ * Polls until `lineOf` is undefined, and prints each new line. The leader completes the change, so an
+ * election or a restarting replica only delays the next reply.
+ * @param mayTakeLong false: the wait ends if its line does not change. So does the wait for a cluster that
+ *   does not respond
  */
 function follow<State extends object>(
   { progress }: Context,

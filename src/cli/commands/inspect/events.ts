@@ -1,4 +1,7 @@
-/** `baton events` prints the leader's events. Following continues across failovers: cursors stay valid under a new leader. */
+/**
+ * `baton events` prints the leader's events. Following continues across failovers: cursors stay valid under a
+ * new leader.
+ */
 import {
   EVENT_KINDS,
   eventKindOf,

@@ -1,4 +1,7 @@
-/** `baton logs` prints the sandbox output that workers hold. Following continues across failovers: cursors stay valid under a new leader. */
+/**
+ * `baton logs` prints the sandbox output that workers hold. Following continues across failovers: cursors
+ * stay valid under a new leader.
+ */
 import type { ApiClient, GetLogsReply } from '../../../api/client/client.ts';
 import { BatonError } from '../../../lib/errors.ts';
 import { functionName } from '../../../lib/ids.ts';

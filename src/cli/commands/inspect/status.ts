@@ -78,7 +78,10 @@ export interface StatusView {
   readonly health: ReturnType<typeof healthOf>;
   /** The critical ones first. */
   readonly problems: readonly { severity: 'critical' | 'warning'; message: string; hint: string }[];
-  /** The release below which replicas cannot be downgraded. Empty: none is stored yet. Undefined without a leader. */
+  /**
+   * The release below which replicas cannot be downgraded. Empty: none is stored yet. Undefined without a
+   * leader.
+   */
   readonly storedVersion: string | undefined;
   readonly leader: string;
   readonly term: number;
@@ -224,7 +227,10 @@ function termLine(term: number, of: ReconstructionShown): string {
 const MAX_FAILURES = 200;
 const FAILURES_TIMEOUT_MS = 2_000;
 
-/** The status reply does not distinguish a retry from a cold start. If the leader is lost meanwhile, the status is shown without them. */
+/**
+ * The status reply does not distinguish a retry from a cold start. If the leader is lost meanwhile, the
+ * status is shown without them.
+ */
 async function failures(client: ApiClient): Promise<Recent['events']> {
   const request = { after: 0, afterTerm: 0, kinds: [...FAILURE_KINDS], function: '', limit: MAX_FAILURES };
   try {

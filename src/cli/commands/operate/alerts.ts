@@ -1,4 +1,7 @@
-/** `baton alerts add|list|test|remove|resume`: the receivers of a cluster's problems (docs/operate/monitoring.md#alerts). */
+/**
+ * `baton alerts add|list|test|remove|resume`: the receivers of a cluster's problems
+ * (docs/operate/monitoring.md#alerts).
+ */
 import { isatty } from 'node:tty';
 import type { AlertReceiver } from '../../../api/client/client.ts';
 import { durationText } from '../../../lib/quantities.ts';

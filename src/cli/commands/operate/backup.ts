@@ -1,4 +1,7 @@
-/** `baton backup` and `baton restore`: functions, artifacts, secrets and tokens in one file (docs/operate/backup.md). */
+/**
+ * `baton backup` and `baton restore`: functions, artifacts, secrets and tokens in one file
+ * (docs/operate/backup.md).
+ */
 import { randomUUID } from 'node:crypto';
 import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';

@@ -1,4 +1,7 @@
-/** `baton backups enable|list|run|resume|disable`: scheduled backups to S3 (docs/operate/backup.md#scheduled-backups). */
+/**
+ * `baton backups enable|list|run|resume|disable`: scheduled backups to S3
+ * (docs/operate/backup.md#scheduled-backups).
+ */
 import { backgroundClock } from '../../../os/clock.ts';
 import { backupsAmong, folderOf, SCHEDULE_DEFAULTS, storedBackupView } from '../../../api/client/buckets.ts';
 import type { ApiClient, RunBackupReply, StoredBackup } from '../../../api/client/client.ts';

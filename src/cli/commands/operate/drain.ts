@@ -56,7 +56,10 @@ function shown({ worker, phase, left, moving, finishing, waiting }: Drain): obje
   return { worker, phase, left, moving, finishing, waiting };
 }
 
-/** @throws BatonError if the drain was ended by another command, or with the reasons for the delay if the time is up */
+/**
+ * @throws BatonError if the drain was ended by another command, or with the reasons for the delay if the time
+ *   is up
+ */
 function watch(context: Context, client: ApiClient, begun: Drain, timeoutMs: number): Promise<Drain> {
   let last: Drain | undefined;
   const attempt = async (): Promise<Attempt<Drain>> => {

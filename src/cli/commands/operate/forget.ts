@@ -1,4 +1,7 @@
-/** `baton forget`: for a worker or data plane that crashed and will not return, such as a pod that was then scaled away. */
+/**
+ * `baton forget`: for a worker or data plane that crashed and will not return, such as a pod that was then
+ * scaled away.
+ */
 import { BatonError } from '../../../lib/errors.ts';
 import type { Context } from '../../context.ts';
 import type { UserCommand } from '../../user-command.ts';

@@ -1,4 +1,7 @@
-/** `baton replica add` and `baton replica remove` repeat their call until the change is complete, also across failovers. */
+/**
+ * `baton replica add` and `baton replica remove` repeat their call until the change is complete, also across
+ * failovers.
+ */
 import { Option } from 'commander';
 import { systemClock } from '../../../os/clock.ts';
 import type { ApiClient, ReplicaChange } from '../../../api/client/client.ts';

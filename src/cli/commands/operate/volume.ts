@@ -1,4 +1,7 @@
-/** `baton volume add|list|remove`: directories of this machine that functions may mount (docs/functions/data.md#volumes). */
+/**
+ * `baton volume add|list|remove`: directories of this machine that functions may mount
+ * (docs/functions/data.md#volumes).
+ */
 import { existsSync } from 'node:fs';
 import { configFile, hostPaths } from '../../../hosting/host/paths.ts';
 import {

@@ -269,7 +269,9 @@ async function describe(
   };
 }
 
-/** Whether production's function has this variable in clear, although another function lists it as a secret. */
+/**
+ * Whether production's function has this variable in clear, although another function lists it as a secret.
+ */
 function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): boolean {
   if (listedSecrets(document)?.includes(inner) === true) return false;
   return Object.hasOwn(document['env'] ?? {}, inner) || withheld?.names.includes(inner) === true;

@@ -31,7 +31,8 @@ export function originOf(path: string): string {
 const placeOf = (origin: string): string => parseImageName(origin)?.repository ?? origin;
 
 /**
- * Asks before a function that was deployed from elsewhere is replaced. Without an interactive terminal it only prints a warning.
+ * Asks before a function that was deployed from elsewhere is replaced. Without an interactive terminal it
+ * only prints a warning.
  * @throws BatonError `canceled`
  */
 export async function confirmReplacement(

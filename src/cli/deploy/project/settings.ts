@@ -132,7 +132,8 @@ function volumeChanges(texts: readonly string[]): readonly Change[] {
 }
 
 function fileChanges(file: string): readonly Change[] {
-  // Unless it is started with "--", Node reads the file before this program: a pipe is empty then (https://github.com/nodejs/node/issues/54232).
+  // Unless it is started with "--", Node reads the file before this program: a pipe is empty then
+  // (https://github.com/nodejs/node/issues/54232).
   if (existsSync(file) && !statSync(file).isFile())
     throw usage('--env-file', `${file} is not a regular file`, 'write the variables to a file');
   return parseAssignments(readTextFile(file), file).map(({ name, value, isLiteral }) => ({

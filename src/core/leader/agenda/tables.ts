@@ -7,7 +7,10 @@ import type { Readable } from '../editing.ts';
 import { DueRevisions } from './due-revisions.ts';
 
 export class AgendaTables {
-  /** Revisions whose scale may change without a new event: decided every decideEveryMs, unless they sleep (scaling/sleep.ts). */
+  /**
+   * Revisions whose scale may change without a new event: decided every decideEveryMs, unless they sleep
+   * (scaling/sleep.ts).
+   */
   readonly active: Readable<DueRevisions, 'size' | 'has' | 'wakeMs'> = new DueRevisions();
   /**
    * Revisions to decide right after a worker's report, because room was freed for them, or a sandbox that may

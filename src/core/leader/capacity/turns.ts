@@ -3,9 +3,9 @@
  * ranks.ts asks here for the rank `turn`. The revision that waits is the taker, and the other is the giver.
  *
  *   TN1  In a full quota, they take turns: a sandbox gives way once it has served for five seconds.
- *   TN2  On full workers, a busy last sandbox stays, because it may have taken minutes to load. One that would
- *        be idle without its streams (idle.ts) stays only for their grace period, which begins when a taker
- *        first waits (sandboxes/wanted.ts).
+ *   TN2  On full workers, a busy last sandbox stays, because it may have taken minutes to load. One that
+ *        would be idle without its streams (idle.ts) stays only for their grace period, which begins when a
+ *        taker first waits (sandboxes/wanted.ts).
  *   TN3  Room that a function loses by TN2 is only lent, or busy takers would keep it down for ever. The
  *        sandboxes that start on that worker afterwards take turns with its next request. A new leader knows
  *        no such loan.
@@ -16,7 +16,10 @@ import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
 import type { Need } from './needs.ts';
 
-/** A sandbox's turn lasts `ms`, plus a step for each revision in its quota that has waited longer than the taker. */
+/**
+ * A sandbox's turn lasts `ms`, plus a step for each revision in its quota that has waited longer than the
+ * taker.
+ */
 const TURN = { ms: 5_000, stepMs: 500, steps: 8 } as const;
 /** A loan ends after this time without a request to its giver, which then waits like any idle function. */
 const LOAN_MS = 300_000;

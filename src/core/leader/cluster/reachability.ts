@@ -49,7 +49,10 @@ function listenerOf({ state, heard, view, reachability }: WorkerNode): string {
 const peerOf = ({ info, peer }: DataPlaneNode): string =>
   info?.condition === undefined || peer === '' ? '' : `tcp:${peer}`;
 
-/** Applies the latest reports. @returns the checks for the next beacon, those that have waited longest first */
+/**
+ * Applies the latest reports.
+ * @returns the checks for the next beacon, those that have waited longest first
+ */
 export function takeChecks(s: LeaderState): ConnectionCheck[] {
   if (!s.isReconstructed && s.cluster.workers.size > SMALL_FLEET) return [];
   const dataPlanes = s.liveDataPlanes().filter(({ info }) => info?.condition !== undefined);

@@ -35,7 +35,9 @@ export interface MergedReport {
   readonly result: MergeResult;
   /** Undefined: the report is a part of an inventory. */
   readonly heartbeat: WorkerHeartbeat | undefined;
-  /** The worker has joined, or its capacity or volumes have become known, so waiting revisions may have room. */
+  /**
+   * The worker has joined, or its capacity or volumes have become known, so waiting revisions may have room.
+   */
   readonly mayHaveRoom: boolean;
 }
 

@@ -9,8 +9,8 @@ export class StartFailures {
   /** The failures in a row. Those that come during one pause count as one. */
   readonly count: number = 0;
   /**
-   * Whether a start has timed out, or has failed twice in a row, since the last command for the revision. Undefined: this leader has
-   * seen neither such a failure nor a command.
+   * Whether a start has timed out, or has failed twice in a row, since the last command for the revision.
+   * Undefined: this leader has seen neither such a failure nor a command.
    */
   readonly isLasting: boolean | undefined = undefined;
   /** When `count` last rose. */

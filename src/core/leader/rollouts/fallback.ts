@@ -1,6 +1,6 @@
 /**
- * Keeps a function available if the revision that gains its traffic does not start. That may be a deployment, a
- * rollback or a change of traffic.
+ * Keeps a function available if the revision that gains its traffic does not start. That may be a deployment,
+ * a rollback or a change of traffic.
  *
  * A function's routes divide its traffic among revisions. New routes are settled once they have served, and
  * until then the function also keeps the last settled ones (core/metadata/settled-routes.ts). Their revisions
@@ -9,9 +9,9 @@
  * starting a last good revision. The change to new routes is a rollout, which is open while the leader works
  * on it (`s.rollouts.open`).
  *
- * Each decision about a revision's scale calls `wakeRollout` and `tendFallback`, and scaling asks `waitsForTurn`
- * before a start. A new revision is stuck if it has failed (`hasFailed`), finds no room, or takes too
- * long.
+ * Each decision about a revision's scale calls `wakeRollout` and `tendFallback`, and scaling asks
+ * `waitsForTurn` before a start. A new revision is stuck if it has failed (`hasFailed`), finds no room, or
+ * takes too long.
  *
  *   FB1  A rollout rests while none of its revisions has or needs a sandbox, so an unused function costs
  *        nothing. It continues when one does, under any leader.
@@ -21,7 +21,8 @@
  *   FB3  If a new revision is stuck, its queued requests count as load of each last good one that has no
  *        endpoint. So that starts, and seeks room, like any revision with requests. It also gets its minimum.
  *   FB4  A slow start of a rollback or a change of traffic is not stuck, because its command succeeds.
- *   FB5  A failed revision is retried only in free room, and only for as many sandboxes as serve in its place.
+ *   FB5  A failed revision is retried only in free room, and only for as many sandboxes as serve in its
+ *        place.
  */
 import { isSettled, percentOf, type FunctionRecord, type Route } from '../../model/function.ts';
 import { decideNextTick, watchScale } from '../agenda/agenda.ts';
@@ -88,8 +89,8 @@ export function wakeRollout(s: LeaderState, node: RevisionNode): void {
 
 /**
  * Call this before a start. For a last good revision without a sandbox, it requests a sandbox for each new
- * revision instead, unless one of those is stuck (FB2). A new revision that has just failed leaves the room to
- * the last good ones (FB3).
+ * revision instead, unless one of those is stuck (FB2). A new revision that has just failed leaves the room
+ * to the last good ones (FB3).
  * @returns the revision's obstacle, or undefined if it may start
  */
 export function waitsForTurn(s: LeaderState, node: RevisionNode): 'successor' | 'backoff' | undefined {
@@ -125,8 +126,8 @@ export function hasStaleQueue(s: LeaderState, node: RevisionNode): boolean {
 }
 
 /**
- * Sets the floors of a rollout that is stuck or stalled (FB3, FB5). Call this before each decision about one of
- * its revisions.
+ * Sets the floors of a rollout that is stuck or stalled (FB3, FB5). Call this before each decision about one
+ * of its revisions.
  * @returns the last good revisions whose load must be observed again, because it depends on this revision
  */
 export function tendFallback(s: LeaderState, node: RevisionNode): RevisionNode[] {
@@ -186,7 +187,10 @@ function isStuck(s: LeaderState, node: RevisionNode): boolean {
   return waitedMs >= (obstacle?.kind === 'room' ? PLACEMENT_MS : s.options.followTimeoutMs);
 }
 
-/** The obstacle is from the revision's last decision. Room that was freed since must not go to the replaced code (FB2). */
+/**
+ * The obstacle is from the revision's last decision. Room that was freed since must not go to the replaced
+ * code (FB2).
+ */
 export function stillLacksRoom(s: LeaderState, node: RevisionNode): boolean {
   const { obstacle } = node;
   if (obstacle?.kind !== 'room' || isRoomToCome(s, node)) return false;

@@ -1,9 +1,10 @@
 /**
- * Decides when a revision without traffic may start a sandbox. Its autoscaler would start one for any past load,
- * or for a long request that a stopping sandbox still has. But the user has replaced that code, perhaps because
- * it does harm. Scaling asks here, and nothing here changes the state.
+ * Decides when a revision without traffic may start a sandbox. Its autoscaler would start one for any past
+ * load, or for a long request that a stopping sandbox still has. But the user has replaced that code, perhaps
+ * because it does harm. Scaling asks here, and nothing here changes the state.
  *
- *   RPL1  A stand-in, which serves while its successor has not started (sandboxes/stalled.ts), scales as if it had
+ *   RPL1  A stand-in, which serves while its successor has not started (sandboxes/stalled.ts), scales as if
+ *         it had
  *        the traffic.
  *   RPL2  Any other starts a sandbox only for present requests to its own address or tag.
  *   RPL3  After a rollback or a change of traffic has succeeded, the replaced revision may still get requests

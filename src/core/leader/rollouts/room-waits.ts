@@ -4,8 +4,8 @@
  * they do not, control-plane/functions/settler.ts calls `roomWaitOf`. Depending on the result, it keeps
  * waiting, replies, or fails with an error that names the cause. Nothing here changes the state.
  *
- * Starts that keep failing are always an error. A lack of room is one for a chosen revision, which the user has
- * picked among the existing ones, as in a rollback. A newly deployed revision may wait for room while the
+ * Starts that keep failing are always an error. A lack of room is one for a chosen revision, which the user
+ * has picked among the existing ones, as in a rollback. A newly deployed revision may wait for room while the
  * previous one serves. That is an error only if the two can never run side by side.
  */
 import type { WorkerId } from '../../../lib/ids.ts';
@@ -29,24 +29,36 @@ interface Stuck {
   readonly replaced: number | undefined;
 }
 
-/** When a failed revision is started again: after growing pauses, for the next request, or only by a command. */
+/**
+ * When a failed revision is started again: after growing pauses, for the next request, or only by a command.
+ */
 export type NextTry = 'backoff' | 'request' | 'command';
 
 export type RoomWait =
-  /** Room is being made, or a start has just begun or is repeated. `isUrgent`: a start decides what serves next. */
+  /**
+   * Room is being made, or a start has just begun or is repeated. `isUrgent`: a start decides what serves
+   * next.
+   */
   | { readonly kind: 'coming'; readonly isUrgent: boolean }
-  /** A chosen revision, or the repeat of a failed start, has no room. `cordoned`: a worker that could run it. */
+  /**
+   * A chosen revision, or the repeat of a failed start, has no room. `cordoned`: a worker that could run it.
+   */
   | (Stuck & { readonly kind: 'no-room'; readonly cordoned: WorkerId | undefined })
   /** A deployed revision fits only in place of the last sandbox, which stays. */
   | (Stuck & { readonly kind: 'not-twice'; readonly hint: string })
   /** The revision's starts fail. `serving`: the numbers of the revisions that get its requests. */
   | (Stuck & { readonly kind: 'down'; readonly serving: readonly number[]; readonly nextTry: NextTry });
 
-/** The workers' default for `startTimeoutMs`. A command waits for the result of a start that has no more time. */
+/**
+ * The workers' default for `startTimeoutMs`. A command waits for the result of a start that has no more time.
+ */
 const USUAL_START_MS = 10_000;
 /** For the report of a timeout. */
 const REPORT_MS = 2_000;
-/** A start that may take longer is slow after this time, which is a little less than one wait for the data planes. */
+/**
+ * A start that may take longer is slow after this time, which is a little less than one wait for the data
+ * planes.
+ */
 const SLOW_MS = 4_000;
 
 /**

@@ -90,7 +90,9 @@ export function noteOwner(placed: Placed, { owner }: SandboxStatus): void {
   edit(placed).owner = owner;
 }
 
-/** Records the address of a ready sandbox, the time at which it first became ready, and how long that took. */
+/**
+ * Records the address of a ready sandbox, the time at which it first became ready, and how long that took.
+ */
 export function noteReady(placed: Sandbox, { address, startStages }: SandboxStatus, sinceMs: number): void {
   edit(placed).readySinceMs ??= sinceMs;
   if (placed.kind !== 'server') return;

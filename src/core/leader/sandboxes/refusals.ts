@@ -35,7 +35,8 @@ const MOST_PAUSE_MS = 600_000;
 
 /** Publishes a refused sandbox again, because its worker still has it. Data planes then try it again. */
 export function confirm(s: LeaderState, placed: Placed): void {
-  // A new leader keeps the sandbox of a deleted revision until it has reconstructed its state, but never publishes it.
+  // A new leader keeps the sandbox of a deleted revision until it has reconstructed its state, but never
+  // publishes it.
   if (!s.revisions.has(placed.revision)) return;
   s.writer.put(s.endpointOf(placed));
   edit(s.sandboxes).confirmed.set(placed, { atMs: s.nowMs, seq: s.writer.pendingSeq });

@@ -1,12 +1,12 @@
 /**
- * Recognizes stalled rollouts. A rollout moves a function's traffic to other revisions, and usually ends within
- * seconds. Until then, the replaced revision keeps all its sandboxes. But if a new revision cannot start or has
- * no room, the rollout may stay open for days. The replaced revision then scales down and gives way like any
- * other, and this file says which of its sandboxes must stay. Nothing here changes the state.
+ * Recognizes stalled rollouts. A rollout moves a function's traffic to other revisions, and usually ends
+ * within seconds. Until then, the replaced revision keeps all its sandboxes. But if a new revision cannot
+ * start or has no room, the rollout may stay open for days. The replaced revision then scales down and gives
+ * way like any other, and this file says which of its sandboxes must stay. Nothing here changes the state.
  *
- * A stand-in is a revision without traffic that serves, and may start, in place of the new ones. It belongs to
- * the settled routes, which are those that last served (core/metadata/settled-routes.ts). After a rollback or
- * a change of traffic has succeeded, there is none.
+ * A stand-in is a revision without traffic that serves, and may start, in place of the new ones. It belongs
+ * to the settled routes, which are those that last served (core/metadata/settled-routes.ts). After a rollback
+ * or a change of traffic has succeeded, there is none.
  */
 import { isSettled, percentOf, type FunctionRecord } from '../../model/function.ts';
 import type { Placed, RevisionNode } from '../nodes.ts';

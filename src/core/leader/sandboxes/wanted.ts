@@ -2,13 +2,13 @@
  * Keeps a revision's last sandbox in service while another function, the neighbour, waits for its room. A
  * victim of capacity/make-room.ts is withdrawn, and normally exits at once. If a stream keeps it for minutes,
  * neither function would be served meanwhile. So the withdrawal is taken back, and the sandbox is published
- * as wanted. `reviewWanted` runs with the reports of data planes. On full workers, a last sandbox in use is no
- * victim at first, and `want` publishes it in this way without a withdrawal (capacity/turns.ts).
+ * as wanted. `reviewWanted` runs with the reports of data planes. On full workers, a last sandbox in use is
+ * no victim at first, and `want` publishes it in this way without a withdrawal (capacity/turns.ts).
  *
  *   WA1  A victim returns if a data plane reports a lasting request in it, and no other sandbox of its
  *        revision serves or starts.
- *   WA2  Data planes count the grace period from the first withdrawal or mark, and report the sandbox as in use
- *        until that is over (core/dispatch/streams.ts). Until then, the search for room passes it over.
+ *   WA2  Data planes count the grace period from the first withdrawal or mark, and report the sandbox as in
+ *        use until that is over (core/dispatch/streams.ts). Until then, the search for room passes it over.
  *   WA3  After that it is an ordinary victim, which stops only when a neighbour waits again.
  *   WA4  It stays wanted until the neighbour has got room, so that one that is rarely called gets it too.
  *        Nothing is stored, so under a new leader the grace period begins again.
@@ -56,7 +56,10 @@ function mustServeOn(s: LeaderState, placed: Placed): boolean {
   return s.liveDataPlanes().some(({ holds }) => holds.get(placed.id)?.isLasting === true);
 }
 
-/** Whether the neighbour has got no room yet, a quota is exceeded, or another function waits without a sandbox. */
+/**
+ * Whether the neighbour has got no room yet, a quota is exceeded, or another function waits without a
+ * sandbox.
+ */
 function isRoomOwed(s: LeaderState, { roomFor, quotas }: Placed): boolean {
   if (quotas.some((quota) => quota.exceeded(quota.used) !== undefined)) return true;
   if (quotas.some(({ waiting }) => [...waiting.values()].some(({ has }) => has === 0))) return true;

@@ -51,7 +51,9 @@ export function forgetDiscarded(s: LeaderState, name: FunctionName): void {
 const isMounted = (path: string, sandbox: SandboxSpec): boolean =>
   mountsOf(sandbox).some((mount) => isMountedAt(path, mount));
 
-/** Lists the databases outside a volume whose rows exist only in a running or paused sandbox of the revision. */
+/**
+ * Lists the databases outside a volume whose rows exist only in a running or paused sandbox of the revision.
+ */
 export function unsavedDatabases(s: LeaderState, { id, spec }: Revision): WrittenFile[] {
   const running = [...(s.revisions.peek(id)?.placed ?? [])].filter((placed) => !isEnding(placed));
   const paused = [...s.sandboxes.paused.of(id).values()].filter((one) => !one.isEnding);

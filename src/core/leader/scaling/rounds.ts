@@ -39,7 +39,10 @@ export function takeStart(s: LeaderState): boolean {
   return true;
 }
 
-/** Queues the revision for `observeMore` in load.ts. A report may name more revisions than one step should handle. */
+/**
+ * Queues the revision for `observeMore` in load.ts. A report may name more revisions than one step should
+ * handle.
+ */
 export function observeLater(s: LeaderState, id: RevisionId): void {
   edit(s.scaling).unobserved.add(id);
 }

@@ -34,7 +34,9 @@ export class TaskNode {
   readonly placed: ReadonlySet<PlacedTask> = new Set();
   /** The function whose processes are wanted. 0: none is. */
   readonly uid: FunctionUid = functionUid(0);
-  /** The revision whose processes are wanted, once one of its instances has ended after a successful start. */
+  /**
+   * The revision whose processes are wanted, once one of its instances has ended after a successful start.
+   */
   readonly started: RevisionId | undefined = undefined;
   /** The revision and the secrets that `processes` belong to. */
   readonly target: string = '';

@@ -1,6 +1,7 @@
 /**
  * Reports which code serves while a revision that has gained traffic has no sandbox. Data planes then keep to
- * the settled routes, which are those that last served (rollouts/fallback.ts). Nothing here changes the state.
+ * the settled routes, which are those that last served (rollouts/fallback.ts). Nothing here changes the
+ * state.
  */
 import { percentOf, type FunctionRecord } from '../../model/function.ts';
 import type { RevisionNode } from '../nodes.ts';
@@ -26,7 +27,9 @@ export function servingFor(s: LeaderState, lacking: RevisionNode): RevisionNode[
   return s.revisions.touchedOf(record).filter((one) => one !== lacking && isPublished(s, one));
 }
 
-/** Returns undefined if callers get the function's routes. At scale zero that is so until a start has failed. */
+/**
+ * Returns undefined if callers get the function's routes. At scale zero that is so until a start has failed.
+ */
 export function fallbackOf(s: LeaderState, record: FunctionRecord): FallbackView | undefined {
   const { uid, settled } = record;
   if (settled === undefined || !(s.rollouts.open.has(uid) || settled.hasFailed)) return undefined;

@@ -1,4 +1,7 @@
-/** Tells the order of commands how the starts of a function are going (docs/internals/adr/0090-the-latest-command-wins.md). */
+/**
+ * Tells the order of commands how the starts of a function are going
+ * (docs/internals/adr/0090-the-latest-command-wins.md).
+ */
 import type { FunctionRecord } from '../../model/function.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
 import type { LeaderState } from '../state.ts';
@@ -6,7 +9,10 @@ import type { LeaderState } from '../state.ts';
 /** `untried`: no sandbox is needed, or none has room. */
 export type FirstStart = 'started' | 'untried' | 'coming' | 'failed';
 
-/** For a function that still has its first routes. No log entry records their start, so a new leader must see one again. */
+/**
+ * For a function that still has its first routes. No log entry records their start, so a new leader must see
+ * one again.
+ */
 export function firstStartOf(s: LeaderState, record: FunctionRecord): FirstStart {
   const nodes = record.routes.flatMap(({ revision }) => s.revisions.get(revision) ?? []);
   if (nodes.some(({ failures }) => failures.hasServed)) return 'started';

@@ -10,7 +10,10 @@ export const CHOICE_KINDS = ['deployment', 'rollback', 'traffic', 'deletion', 'r
 
 export type ChoiceKind = (typeof CHOICE_KINDS)[number];
 
-/** The parts of a function that commands choose one by one. `secrets` are those that come with the deployment of a preview. */
+/**
+ * The parts of a function that commands choose one by one. `secrets` are those that come with the deployment
+ * of a preview.
+ */
 export const VALUE_NAMES: readonly ValueName[] = ['existence', 'traffic', 'secrets', ...SETTING_NAMES];
 
 export type ValueName = 'existence' | 'traffic' | 'secrets' | (typeof SETTING_NAMES)[number];

@@ -26,7 +26,10 @@ export interface ReachedQuota {
   readonly resource: QuotaResource;
 }
 
-/** The use that follows from the replicated state: functions, and the sandboxes of their minimums and processes. */
+/**
+ * The use that follows from the replicated state: functions, and the sandboxes of their minimums and
+ * processes.
+ */
 export type Reserved = Record<SandboxResource | 'functions', number>;
 
 /** The names of the resources, as in the flags of `baton quota set`. */

@@ -53,7 +53,8 @@ export interface AccessSettings {
   readonly callers?: readonly string[];
   /**
    * Unless it is `public`, the address of a revision without traffic or a tag is hidden like an internal
-   * function. `access` applies as well. A stored `internal` also concerns Lambda projects (protected-routes.ts).
+   * function. `access` applies as well. A stored `internal` also concerns Lambda projects
+   * (protected-routes.ts).
    */
   readonly oldRevisions?: 'public' | 'internal';
   readonly cors?: CorsRule;

@@ -49,6 +49,9 @@ export function revisionOf({ revisions }: Pick<RoutedFunction, 'revisions'>, id:
   return revision;
 }
 
-/** A tag must not be a number (revisions are addressed by number) and must not contain the separator (splitAddress splits at the last one). */
+/**
+ * A tag must not be a number (revisions are addressed by number) and must not contain the separator
+ * (splitAddress splits at the last one).
+ */
 export const isTag = (text: string): boolean =>
   isLabel(text) && !/^\d+$/.test(text) && !text.includes(SEPARATOR);

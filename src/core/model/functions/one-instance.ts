@@ -1,6 +1,7 @@
 /**
  * A function with a writable directory volume runs as one instance, unless its user has chosen otherwise: a
- * program that rewrites its files would lose the writes of a second one (docs/internals/adr/0078-stop-first.md).
+ * program that rewrites its files would lose the writes of a second one
+ * (docs/internals/adr/0078-stop-first.md).
  *
  * The leader derives `stopFirst` and `max: 1` at each deployment, and stores them in the revision, so every
  * process enforces them as it does the user's keys. It marks them in `setKeys` as `!stopFirst` and `!max`.

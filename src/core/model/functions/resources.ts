@@ -14,7 +14,9 @@ export interface Label {
   readonly value: string;
 }
 
-/** The sandboxes of a function that sets no `cpu` share this weight on each worker (worker/cpu-weights.ts). */
+/**
+ * The sandboxes of a function that sets no `cpu` share this weight on each worker (worker/cpu-weights.ts).
+ */
 export const DEFAULT_CPU_MILLIS = 50;
 
 /** The reservation of a function that declares no `memory`. */

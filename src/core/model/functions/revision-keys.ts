@@ -1,28 +1,30 @@
 /**
- * The keys of a revision, by the part of the specification that has them. Version checks, short forms and the optional fields of the codecs
- * are derived from this table. The client and the leader refuse a new key while a replica runs the last release. A new sandbox key keeps
- * the function off such workers, and a new routing key is refused while such a data plane is live.
+ * The keys of a revision, by the part of the specification that has them. Version checks, short forms and the
+ * optional fields of the codecs are derived from this table. The client and the leader refuse a new key while
+ * a replica runs the last release. A new sandbox key keeps the function off such workers, and a new routing
+ * key is refused while such a data plane is live.
  *
  * To add a key (`git grep -l scratchMiB` shows an example):
  *
- * 1. Add an `optional` or `repeated` field to its part in proto/baton/v1/common.proto, and to `FunctionDocument` in
- *    proto/baton/api/v1/api.proto. Never reuse a field number. Run `npm run proto`.
- * 2. Add an optional property in function.ts: to `RoutingSpec` (data planes), `SandboxSpec` (workers) or `ScalingSpec` (the leader). The
- *    build now fails until the key has a row and a schema.
+ * 1. Add an `optional` or `repeated` field to its part in proto/baton/v1/common.proto, and to
+ *    `FunctionDocument` in proto/baton/api/v1/api.proto. Never reuse a field number. Run `npm run proto`.
+ * 2. Add an optional property in function.ts: to `RoutingSpec` (data planes), `SandboxSpec` (workers) or
+ *    `ScalingSpec` (the leader). The build now fails until the key has a row and a schema.
  * 3. Add its row here, with a new capability (capabilities.ts) as `since`. `Key` documents the other fields.
- * 4. Add its range and its text for the manual to the same part in api/resources/function-keys, with `.optional()` and no default, which
- *    would change the hashes of stored functions. Apply the default in the code that reads the key. Refuse conflicts with other keys in
- *    api/resources/documents/spec.ts.
- * 5. Read the key in its role. A limit of a jail goes into sandbox/jail/jail.ts, and cgroups.ts or jail-folder.ts. Clones get their limits
- *    separately, in clone-site.ts. Test both, in jail.test.ts and clones.test.ts of test/integration/jail.
+ * 4. Add its range and its text for the manual to the same part in api/resources/function-keys, with
+ *    `.optional()` and no default, which would change the hashes of stored functions. Apply the default in
+ *    the code that reads the key. Refuse conflicts with other keys in api/resources/documents/spec.ts.
+ * 5. Read the key in its role. A limit of a jail goes into sandbox/jail/jail.ts, and cgroups.ts or
+ *    jail-folder.ts. Clones get their limits separately, in clone-site.ts. Test both, in jail.test.ts and
+ *    clones.test.ts of test/integration/jail.
  * 6. Extend the tests that list keys. test/golden/wire/command-versions.txt needs the field with its version.
  *    test/unit/api/spec.test.ts needs a value in the
  *    document that has every key, and test/unit/wire/arbitraries/values.ts a generator of its values.
- * 7. `--set` and baton.yaml need no change. For a flag of its own, such as `--stop-first`, declare it in cli/deploy/project/setting-flags.ts, and
- *    map it to the key in settings.ts beside it. A value that it implies for another key goes into format-keys.ts there, and that key into
- *    this folder's set-keys.ts.
- * 8. Run `npm run docs`, add a line to CHANGELOG.md, and describe its use on the feature's page. A special written form also needs a line
- *    in test/unit/docs/project-schema.ts.
+ * 7. `--set` and baton.yaml need no change. For a flag of its own, such as `--stop-first`, declare it in
+ *    cli/deploy/project/setting-flags.ts, and map it to the key in settings.ts beside it. A value that it
+ *    implies for another key goes into format-keys.ts there, and that key into this folder's set-keys.ts.
+ * 8. Run `npm run docs`, add a line to CHANGELOG.md, and describe its use on the feature's page. A special
+ *    written form also needs a line in test/unit/docs/project-schema.ts.
  */
 import { versionOfFeatures, type CapabilityName, type Feature } from '../capabilities.ts';
 import { EGRESS, type FunctionSpec, type PlacementStrategy, type SandboxSpec } from '../function.ts';
@@ -60,7 +62,10 @@ type Encoding<Value> = [Value] extends [readonly unknown[]]
       ? { readonly isMap: true }
       : unknown;
 
-/** Exactly the keys of the first release are required: a later key that had a default would change the hashes of stored functions. */
+/**
+ * Exactly the keys of the first release are required: a later key that had a default would change the hashes
+ * of stored functions.
+ */
 type Rows<Part> = {
   readonly [Name in keyof Required<Part>]: Key<NonNullable<Part[Name]>> &
     (undefined extends Part[Name]

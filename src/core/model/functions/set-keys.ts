@@ -80,7 +80,10 @@ interface Parts {
   readonly scaling?: ScalingSpec;
 }
 
-/** Whether the user set the key. In a revision without the list, a value that equals the default counts as not set. */
+/**
+ * Whether the user set the key. In a revision without the list, a value that equals the default counts as not
+ * set.
+ */
 export function isSet(spec: Parts, key: FilledKey): boolean {
   const { setKeys } = spec.sandbox;
   return setKeys === undefined

@@ -1,14 +1,17 @@
 /**
- * Settings belong to a function and not to a revision (ADR 34). A deployment carries them, they take effect at once, and a rollback leaves
- * them as they are. Each has one row in `SETTINGS`. Version checks, the gate's fast path, previews, Lambda projects, the dashboard and the
- * tests' samples follow from that row. A value is JSON, so it needs no proto field and no codec.
+ * Settings belong to a function and not to a revision (ADR 34). A deployment carries them, they take effect
+ * at once, and a rollback leaves them as they are. Each has one row in `SETTINGS`. Version checks, the gate's
+ * fast path, previews, Lambda projects, the dashboard and the tests' samples follow from that row. A value is
+ * JSON, so it needs no proto field and no codec.
  *
  * To add a setting, edit these files. The compiler or a test fails until each step is done.
  *
- *   1. This file: add an optional property to `FunctionSettings`, and a row to `SETTINGS` with a new capability (capabilities.ts).
+ *   1. This file: add an optional property to `FunctionSettings`, and a row to `SETTINGS` with a new
+ *      capability (capabilities.ts).
  *   2. api/resources/function-keys/settings.ts: add its schema, with its text for the manual.
- *   3. The code that reads it, from `RoutedFunction.settings` in a data plane or from `FunctionRecord.settings` in the leader. A restriction
- *      belongs in data-plane/access/gate.ts. test/unit/access/enforcement.test.ts fails unless the row's sample makes a data plane refuse a
+ *   3. The code that reads it, from `RoutedFunction.settings` in a data plane or from
+ *      `FunctionRecord.settings` in the leader. A restriction belongs in data-plane/access/gate.ts.
+ *      test/unit/access/enforcement.test.ts fails unless the row's sample makes a data plane refuse a
  *      request. Write a test of your own for a setting with another effect.
  *   4. data-plane/http/answers.ts, if a refusal needs a new error code.
  *   5. CHANGELOG.md: name it in the section of the next release.
@@ -31,7 +34,10 @@ export interface Preview {
   readonly allowCalls?: readonly string[];
 }
 
-/** Each value is JSON, in the canonical form of its key in a function document. A setting at its default is absent. */
+/**
+ * Each value is JSON, in the canonical form of its key in a function document. A setting at its default is
+ * absent.
+ */
 export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
   /**
@@ -65,7 +71,10 @@ interface Setting<Name extends SettingName> {
    * the setting is refused by its name.
    */
   readonly since?: CapabilityName;
-  /** A value in canonical form that is not the default, together with the settings that it requires. Tests deploy it. */
+  /**
+   * A value in canonical form that is not the default, together with the settings that it requires. Tests
+   * deploy it.
+   */
   readonly sample: FunctionSettings & Required<Pick<FunctionSettings, Name>>;
   /** This value is the same as none, and is not stored. */
   readonly default?: FunctionSettings[Name];

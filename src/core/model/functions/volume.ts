@@ -125,7 +125,10 @@ export function usableOffer(
   return (id === undefined ? offer?.isContested !== true : offer?.id === id) ? offer : undefined;
 }
 
-/** A file that a sandbox has written outside its volumes. Its path is relative to the function's directory, or absolute in an image. */
+/**
+ * A file that a sandbox has written outside its volumes. Its path is relative to the function's directory, or
+ * absolute in an image.
+ */
 export interface WrittenFile {
   readonly path: string;
   /** This is `sqlite`, `file`, or `directory` for one that is still empty. */

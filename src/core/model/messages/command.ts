@@ -28,7 +28,9 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly spec: SandboxSpec;
   /** Whether the revision has a concurrency limit. */
   readonly isLimited: boolean;
-  /** A trial runs before its spec is proposed. The worker kills it if it is not adopted within its lifetime. */
+  /**
+   * A trial runs before its spec is proposed. The worker kills it if it is not adopted within its lifetime.
+   */
   readonly trial: boolean;
   /** This is set if the revision has a concurrency limit. A trial has no owner before it is adopted. */
   readonly owner: SandboxOwner | undefined;
@@ -41,7 +43,9 @@ export interface CreateSandbox extends SandboxIdentity {
   readonly sealedSecrets?: Uint8Array | undefined;
   /** The reason why the leader could not decrypt the secrets. It replaces `sealedSecrets`. */
   readonly secretsError?: string | undefined;
-  /** Other sandboxes wait for this one, so it may exceed the worker's capacity (leader/capacity/chains.ts). */
+  /**
+   * Other sandboxes wait for this one, so it may exceed the worker's capacity (leader/capacity/chains.ts).
+   */
   readonly isExtra?: true | undefined;
   /** Only the load asks for this sandbox, so the worker may delay its start (start-queue.ts). */
   readonly isOptional?: true | undefined;
@@ -84,8 +88,9 @@ export type WorkerCommand =
       readonly owner: SandboxOwner | undefined;
     })
   /**
-   * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`. With `pause`, an idle one is
-   * paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch that withdrew it, or 0 if its port must rest.
+   * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`.
+   * With `pause`, an idle one is paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch
+   * that withdrew it, or 0 if its port must rest.
    */
   | {
       readonly kind: 'drain';
@@ -96,7 +101,10 @@ export type WorkerCommand =
       /** The reason for the function's log, if the sandbox is stopped because it hangs or fails. */
       readonly fault?: string;
     }
-  /** Synchronous callers wait for this start, as with `isAwaited`. `callers` is their number for each sandbox that its revision has with it. */
+  /**
+   * Synchronous callers wait for this start, as with `isAwaited`. `callers` is their number for each sandbox
+   * that its revision has with it.
+   */
   | { readonly kind: 'hasten'; readonly sandbox: SandboxId; readonly callers?: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }
   | ({ readonly kind: 'cordon' } & Cordon)
@@ -104,8 +112,9 @@ export type WorkerCommand =
   | { readonly kind: 'forget-artifacts'; readonly digests: readonly Digest[] };
 
 /**
- * Commands are numbered from 1 per (fence, worker incarnation). The worker applies only the next seq, acknowledges the last applied
- * one in its heartbeats, and refuses every seq at or below it. So a repeated create starts no second sandbox.
+ * Commands are numbered from 1 per (fence, worker incarnation). The worker applies only the next seq,
+ * acknowledges the last applied one in its heartbeats, and refuses every seq at or below it. So a repeated
+ * create starts no second sandbox.
  */
 export interface CommandEnvelope {
   readonly fence: Fence;
@@ -114,13 +123,19 @@ export interface CommandEnvelope {
   readonly command: WorkerCommand;
 }
 
-/** Notices are idempotent and therefore have no numbers. They carry a fence and are addressed to one incarnation. */
+/**
+ * Notices are idempotent and therefore have no numbers. They carry a fence and are addressed to one
+ * incarnation.
+ */
 export interface WorkerNotice {
   readonly fence: Fence;
   readonly incarnation: Incarnation;
   readonly notice:
     | { readonly kind: 'send-inventory' }
-    /** The answer to a heartbeat with `stopping`: how many of its sandboxes may be running an asynchronous call. */
+    /**
+     * The answer to a heartbeat with `stopping`: how many of its sandboxes may be running an asynchronous
+     * call.
+     */
     | { readonly kind: 'running-calls'; readonly sandboxes: number }
     /** The answer to a worker that drains itself: how many of its sandboxes are worth waiting for. */
     | { readonly kind: 'drain-progress'; readonly sandboxes: number }

@@ -124,7 +124,10 @@ export function expirySeries(facts: ProcessFacts | undefined): string {
   });
   if (samples.length === 0) return '';
   return family(
-    /** The earliest expiry among its certificates of this [kind](http-api.md#certificateexpiry), in seconds since 1970. */
+    /**
+     * The earliest expiry among its certificates of this [kind](http-api.md#certificateexpiry), in seconds
+     * since 1970.
+     */
     'baton_certificate_expiry_timestamp_seconds',
     'gauge',
     'Earliest expiry of the certificates of a kind that this process uses',

@@ -38,7 +38,10 @@ export interface Latencies {
   readonly counts: readonly number[];
 }
 
-/** Requests that baton refused before it chose a revision. They count for the function, and for none of its revisions. */
+/**
+ * Requests that baton refused before it chose a revision. They count for the function, and for none of its
+ * revisions.
+ */
 export interface Refusals extends Latencies {
   /** The refusals with a status of 500 or above. Only they have latencies. */
   readonly errors: number;

@@ -35,7 +35,9 @@ export interface MemoryUsage {
   readonly least: readonly number[];
 }
 
-/** The sandboxes of `revisions[i]` use `millis[i]` thousandths of a core together. Idle revisions are missing. */
+/**
+ * The sandboxes of `revisions[i]` use `millis[i]` thousandths of a core together. Idle revisions are missing.
+ */
 export interface CpuUsage {
   /** The number of cores that the worker's sandboxes can use in all. */
   readonly cores: number;
@@ -99,7 +101,10 @@ export interface WorkerHeartbeat extends WorkerReadings {
   readonly fence: Fence;
   /** The number of the last command that this incarnation has applied under `fence`, or 0. */
   readonly lastCommand: number;
-  /** `changes` covers versions in (sinceVersion, version]. A receiver whose version is below sinceVersion asks for an inventory. */
+  /**
+   * `changes` covers versions in (sinceVersion, version]. A receiver whose version is below sinceVersion asks
+   * for an inventory.
+   */
   readonly sinceVersion: number;
   readonly version: number;
   readonly changes: readonly SandboxStatus[];

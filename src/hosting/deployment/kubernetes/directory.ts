@@ -1,4 +1,7 @@
-/** The directory of `baton generate kubernetes`. Generating it again keeps the credentials, so it changes a running cluster. */
+/**
+ * The directory of `baton generate kubernetes`. Generating it again keeps the credentials, so it changes a
+ * running cluster.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Isolation } from '../../../config/worker.ts';
@@ -17,7 +20,10 @@ import { withSettings, type Setting } from './settings.ts';
 /** How far `kubectl scale` can go. */
 const DEFAULT_BOUNDS = { dataPlanes: 16, workers: 64 } as const;
 
-/** An autoscaler removes data planes at any time, so a request must be able to wait for a sandbox and then use its default timeout. */
+/**
+ * An autoscaler removes data planes at any time, so a request must be able to wait for a sandbox and then use
+ * its default timeout.
+ */
 const DRAIN_GRACE: Setting = { set: 'data-plane', path: ['drainGraceMs'], value: 120_000 };
 
 /** Undefined: the default in a new directory, and no change in an existing one. */

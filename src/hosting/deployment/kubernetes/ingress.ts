@@ -1,4 +1,7 @@
-/** Names the cluster's host in the Ingress. Kubernetes defines TLS only for named hosts: ingress-nginx would serve its own certificate. */
+/**
+ * Names the cluster's host in the Ingress. Kubernetes defines TLS only for named hosts: ingress-nginx would
+ * serve its own certificate.
+ */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -7,7 +10,10 @@ import { writeAtomically } from '../../../os/atomic-file.ts';
 
 const INGRESS = 'deploy/kustomize/components/ingress/ingress.yaml';
 
-/** The rule without a host stays, for the hosts of routes. @param directory has a fresh copy of the manifests */
+/**
+ * The rule without a host stays, for the hosts of routes.
+ * @param directory has a fresh copy of the manifests
+ */
 export function nameIngressHost(directory: string, url: string): void {
   const host = new URL(url).hostname;
   // An Ingress cannot name an IP address.

@@ -1,4 +1,7 @@
-/** `kustomization.yaml`, with which one `kubectl apply -k` installs everything. The operator's edits in it stay. */
+/**
+ * `kustomization.yaml`, with which one `kubectl apply -k` installs everything. The operator's edits in it
+ * stay.
+ */
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isSeq, parseDocument, type Document } from 'yaml';
@@ -76,7 +79,10 @@ function setListed(document: Document, key: string, item: string, isListed: bool
   else document.set(key, document.createNode([item]));
 }
 
-/** With its own copy of the manifests, the directory can be moved, and the cluster changes only when it is generated again. */
+/**
+ * With its own copy of the manifests, the directory can be moved, and the cluster changes only when it is
+ * generated again.
+ */
 export function copyManifests(directory: string): void {
   for (const folder of ['deploy/kubernetes', COMPONENTS]) {
     rmSync(join(directory, folder), { recursive: true, force: true });

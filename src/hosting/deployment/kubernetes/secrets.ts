@@ -103,7 +103,10 @@ export function readManifests(path: string): Manifest[] {
   return values as Manifest[];
 }
 
-/** Also those of release 0.4. The NATS configurations lack their accounts. @throws BatonError `invalid-argument` */
+/**
+ * Also those of release 0.4. The NATS configurations lack their accounts.
+ * @throws BatonError `invalid-argument`
+ */
 export function filesOf(manifests: readonly Manifest[]): SiteFiles {
   const named = manifests.map((one) => [one.metadata.name, one['stringData']]);
   const secrets = check(secretsSchema, Object.fromEntries(named), SECRETS);

@@ -5,7 +5,8 @@
  *   HA2  a version is reported as applied only after NATS has loaded it;
  *   HA3  a replica host signs its own certificates when the cluster has not renewed them in time;
  *   HA4  a mistake in settings.yaml never stops renewals: the last valid settings stay;
- *   HA5  certificates that are not valid by this host's clock are not accepted, and are renewed if it has them.
+ *   HA5  certificates that are not valid by this host's clock are not accepted, and are renewed if it has
+ *        them.
  */
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
@@ -46,10 +47,16 @@ import type { Services } from '../services/services.ts';
 import { settingsToApply } from '../settings.ts';
 import { watchedOnHost } from './watched.ts';
 
-/** Together they are below the 5 s after which a new leader counts a host as dead, so a silent replica does not cause that. */
+/**
+ * Together they are below the 5 s after which a new leader counts a host as dead, so a silent replica does
+ * not cause that.
+ */
 const WAIT_MS = 3_000;
 const REPLY_MS = 1_500;
-/** From the second timeout in a row, the deadline doubles up to this. Abandoned handshakes would keep a slow machine busy. */
+/**
+ * From the second timeout in a row, the deadline doubles up to this. Abandoned handshakes would keep a slow
+ * machine busy.
+ */
 const LONGEST_CALL_MS = 30_000;
 const RETRY_MS = 100;
 /** After this long a failure is reported, and repeated more slowly. Elections and starts are shorter. */
@@ -193,7 +200,9 @@ export class Agent {
     if (this.#hung.size === 1) this.#events.emit('news');
   }
 
-  /** Reads settings.yaml. If it has a mistake, the last valid settings stay, so that renewals continue (HA4). */
+  /**
+   * Reads settings.yaml. If it has a mistake, the last valid settings stay, so that renewals continue (HA4).
+   */
   #validSettings(): Documents {
     const { paths, record, logger } = this.#options;
     try {
@@ -259,7 +268,8 @@ export class Agent {
     const { paths, record, signal } = this.#options;
     const failures = this.#failures('cannot reach the cluster', (error) => this.#awaitsOwnReplica(error));
     const refusals = this.#failures('cannot accept the cluster’s certificates');
-    // After a failure the call needs a new connection. On a slow machine, that and the wait would exceed its deadline every time.
+    // After a failure the call needs a new connection. On a slow machine, that and the wait would exceed its
+    // deadline every time.
     let hasFailed = false;
     let timeouts = 0;
     while (!this.#isRemoved) {
@@ -298,7 +308,9 @@ export class Agent {
     return isStarting && this.#received.config?.run.includes('control-plane') === true && isTransient(error);
   }
 
-  /** Undefined: a configuration was applied or a process hung meanwhile, which the next call reports at once. */
+  /**
+   * Undefined: a configuration was applied or a process hung meanwhile, which the next call reports at once.
+   */
   async #poll(waitMs: number, timeouts: number): Promise<SyncHostReply | undefined> {
     const { config, certificates } = this.#received;
     const [hungProcess] = this.#hung;

@@ -1,4 +1,7 @@
-/** Puts a configuration into effect: the files, then NATS, then the other processes. Each step can be repeated. */
+/**
+ * Puts a configuration into effect: the files, then NATS, then the other processes. Each step can be
+ * repeated.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../../../os/clock.ts';
 import { holdsWithin } from '../../../lib/waiting.ts';
@@ -15,7 +18,10 @@ export class Applier {
   readonly #paths: HostPaths;
   readonly #record: HostRecord;
   readonly #services: Services;
-  /** Whether it was last started or stopped. A process that an operator has stopped since stays so until the agent restarts. */
+  /**
+   * Whether it was last started or stopped. A process that an operator has stopped since stays so until the
+   * agent restarts.
+   */
   readonly #isStarted = new Map<HostProcess, boolean>();
   #isInstalled = false;
 
@@ -55,7 +61,8 @@ export class Applier {
     const before = acceptedSettingsFile.read(this.#paths) ?? settings;
     for (const unit of ['control-plane', 'data-plane', 'worker'] as const) {
       if (isDeepStrictEqual(before[unit], settings[unit])) continue;
-      // In two halves, so that one serves meanwhile. One by one, their drains could outlast the wait of `reload`.
+      // In two halves, so that one serves meanwhile. One by one, their drains could outlast the wait of
+      // `reload`.
       const all = run.filter((name) => unitOf(name) === unit);
       const middle = Math.ceil(all.length / 2);
       await Promise.all(all.slice(0, middle).map((name) => this.#services.restart(name)));

@@ -24,7 +24,10 @@ export type Listening = Pick<HostRecord, 'listenHost' | 'isolation' | 'isPublic'
 export const nearHost = ({ listenHost }: Listening): string =>
   isLoopback(listenHost) ? listenHost : '127.0.0.1';
 
-/** The replica hosts for calls and for NATS: this one first; a host without a replica begins at one that depends on its number. */
+/**
+ * The replica hosts for calls and for NATS: this one first; a host without a replica begins at one that
+ * depends on its number.
+ */
 export function replicaHosts({ replicas, number, run }: HostConfig, host: Listening): string[] {
   const others = rotated(replicas, number).flatMap((one) => (one.number === number ? [] : [one.address]));
   return run.includes('nats') || others.length === 0 ? [nearHost(host), ...others] : others;

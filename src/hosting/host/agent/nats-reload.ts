@@ -1,6 +1,7 @@
 /**
- * Confirms a reload of NATS. SIGHUP has no reply, and the server keeps its old configuration if the new one is wrong. So each configuration
- * names a pid file of its own, which the server writes when it starts with it or has accepted it (`pidFileOption` in nats-server's reload.go).
+ * Confirms a reload of NATS. SIGHUP has no reply, and the server keeps its old configuration if the new one
+ * is wrong. So each configuration names a pid file of its own, which the server writes when it starts with it
+ * or has accepted it (`pidFileOption` in nats-server's reload.go).
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +40,10 @@ function livePidIn(file: string): number | undefined {
 /** Undefined: no server runs with the current nats.conf. */
 export const natsPid = (paths: HostPaths): number | undefined => livePidIn(wantedPidFile(paths));
 
-/** The server itself, with any configuration. A pid file may be from before a reboot, and then name another program. */
+/**
+ * The server itself, with any configuration. A pid file may be from before a reboot, and then name another
+ * program.
+ */
 export function natsProcess(paths: HostPaths): StartedProcess | undefined {
   const isServer = (pid: number): boolean =>
     textOf(`/proc/${pid}/cmdline`)?.startsWith(`nats-server\0--config\0`) === true;
@@ -49,7 +53,9 @@ export function natsProcess(paths: HostPaths): StartedProcess | undefined {
   return pid === undefined ? undefined : inProc(pid);
 }
 
-/** @throws BatonError `unavailable` if the server does not run with the current nats.conf within ten seconds */
+/**
+ * @throws BatonError `unavailable` if the server does not run with the current nats.conf within ten seconds
+ */
 export async function reloadNats(paths: HostPaths, services: Services, signal: AbortSignal): Promise<void> {
   const wanted = wantedPidFile(paths);
   const failure = async (): Promise<BatonError> =>

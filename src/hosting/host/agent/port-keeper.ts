@@ -1,6 +1,7 @@
 /**
- * The agent's copies of the data planes' listening sockets (docs/internals/adr/0064-the-agent-keeps-the-ports.md). It accepts no connection
- * on them. Adjacent releases exchange these messages, and ignore unknown ones:
+ * The agent's copies of the data planes' listening sockets
+ * (docs/internals/adr/0064-the-agent-keeps-the-ports.md). It accepts no connection on them. Adjacent releases
+ * exchange these messages, and ignore unknown ones:
  *
  *   take ADDRESS     asks for a socket. The reply `socket ADDRESS` has it, if there is one
  *   keep ADDRESS     has a socket on which the data plane listens
@@ -8,8 +9,8 @@
  *   secret HEX       from the agent: for the keys of TLS session tickets
  *
  *   PK1  a socket stays open while a process that uses it runs;
- *   PK2  after the exit of the last data plane that was up, all stay open until the next one is up, for a limited time. A start that
- *        fails does not extend that time.
+ *   PK2  after the exit of the last data plane that was up, all stay open until the next one is up, for a
+ *        limited time. A start that fails does not extend that time.
  */
 import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, closeSync, rmSync } from 'node:fs';
@@ -50,7 +51,9 @@ export class PortKeeper {
   /** Descriptors by address. */
   readonly #sockets = new Map<string, number>();
   readonly #users = new Set<User>();
-  /** Runs after the exit of the last data plane. Until it ends, all sockets stay open for the next one (PK2). */
+  /**
+   * Runs after the exit of the last data plane. Until it ends, all sockets stay open for the next one (PK2).
+   */
   #waiting: Timer | undefined;
   #secret = '';
   #rotation: Timer | undefined;

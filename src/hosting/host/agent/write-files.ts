@@ -2,7 +2,8 @@
  * Writes the files that a host's processes read.
  *
  *   HF1  a file is replaced atomically, and only if its text changes;
- *   HF2  a file is written after those that it depends on: authorities before certificates, and keys before the configurations that name them.
+ *   HF2  a file is written after those that it depends on: authorities before certificates, and keys before
+ *        the configurations that name them.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
@@ -66,7 +67,8 @@ export async function writeHostFiles(paths: HostPaths, record: HostRecord, wante
   ];
   for (const [path, text] of files) writePrivate(path, text, record.account?.gid);
   if (replica === undefined) return;
-  // NATS does not create the directory of its pid file. Under systemd, StateDirectory gives it to the unit's user.
+  // NATS does not create the directory of its pid file. Under systemd, StateDirectory gives it to the unit's
+  // user.
   mkdirSync(stateDirectory(paths, 'nats'), { recursive: true, mode: 0o700 });
   await writeContext(paths, record, config);
 }

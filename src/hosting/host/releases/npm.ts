@@ -1,4 +1,6 @@
-/** Gives a release npm and npx, which release commands and processes use. Workers find them beside their Node. */
+/**
+ * Gives a release npm and npx, which release commands and processes use. Workers find them beside their Node.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
@@ -18,7 +20,8 @@ const DOWNLOAD_MS = 120_000;
 
 /**
  * A host also works without npm, so a failure is a warning.
- * @param nodes the programs whose npm is preferred. In an upgrade, the parent process is the command that the user has started
+ * @param nodes the programs whose npm is preferred. In an upgrade, the parent process is the command that the
+ *   user has started
  */
 export async function bringInNpm(
   at: Surroundings,

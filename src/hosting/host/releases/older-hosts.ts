@@ -1,6 +1,6 @@
 /**
- * Refuses to work with hosts that are older than the last release. A host's upgrade needs a running cluster, so
- * the only way leads through that release.
+ * Refuses to work with hosts that are older than the last release. A host's upgrade needs a running cluster,
+ * so the only way leads through that release.
  */
 import { isOlderRelease, olderReleaseError, type ApiClient } from '../../../api/client/client.ts';
 import { isBatonError, type BatonError } from '../../../lib/errors.ts';

@@ -1,4 +1,7 @@
-/** Copies a package with the dependencies that it needs at run time, from wherever a package manager has put them. */
+/**
+ * Copies a package with the dependencies that it needs at run time, from wherever a package manager has put
+ * them.
+ */
 import {
   chmodSync,
   constants,
@@ -48,7 +51,10 @@ export type DependencyPlan = ReadonlyMap<string, string>;
 /** @returns the real directory of the package that Node would load; undefined: there is none */
 export type Resolver = (name: string, from: string) => string | undefined;
 
-/** Node's lookup (https://nodejs.org/api/modules.html#loading-from-node_modules-folders). @param isAllowed the directories that it may search */
+/**
+ * Node's lookup (https://nodejs.org/api/modules.html#loading-from-node_modules-folders).
+ * @param isAllowed the directories that it may search
+ */
 export function resolver(isAllowed: (directory: string) => boolean = () => true): Resolver {
   return (name, from) => {
     const found = upFrom(from)
@@ -117,7 +123,10 @@ export function copyFile(from: string, to: string): void {
   chmodSync(to, publicMode(statSync(from).mode));
 }
 
-/** For files that are replaced, but never changed in place. A link shares its owner and mode, so they must be those of a copy. */
+/**
+ * For files that are replaced, but never changed in place. A link shares its owner and mode, so they must be
+ * those of a copy.
+ */
 export function linkOrCopy(from: string, to: string): void {
   const { uid, mode } = statSync(from);
   try {

@@ -1,6 +1,7 @@
 /**
- * The installation: a directory for each release, and the link `current`. A release is baton's package with its dependencies, and `bin/` with
- * `baton`, `node`, `npm` and `nats-server`. So it needs nothing from a home directory or from the cache of npx.
+ * The installation: a directory for each release, and the link `current`. A release is baton's package with
+ * its dependencies, and `bin/` with `baton`, `node`, `npm` and `nats-server`. So it needs nothing from a home
+ * directory or from the cache of npx.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -79,8 +80,8 @@ export async function writeRelease(at: Surroundings, source: string, plan: Depen
 }
 
 /**
- * Gives the release its NATS server. One that it has from the previous release stays, unless it is older than the pinned one or
- * BATON_NATS_SERVER is set.
+ * Gives the release its NATS server. One that it has from the previous release stays, unless it is older than
+ * the pinned one or BATON_NATS_SERVER is set.
  */
 export async function bringInNats({ machine, progress }: Surroundings, release: string): Promise<void> {
   const tool = tools['nats-server'];
@@ -133,7 +134,10 @@ function onPath(env: Surroundings['machine']['env'], name: string): string[] {
     .filter((path) => existsSync(path));
 }
 
-/** Makes `baton` run the current release: /usr/local/bin/baton, and the link of `npm install -g` if that comes first on the PATH. */
+/**
+ * Makes `baton` run the current release: /usr/local/bin/baton, and the link of `npm install -g` if that comes
+ * first on the PATH.
+ */
 export function linkCommands({ machine, paths }: Surroundings): void {
   if (paths.command === undefined) return;
   const first = onPath(machine.env, 'baton').find((path) => !path.includes('/node_modules/'));

@@ -66,7 +66,10 @@ function demandBaton(source: string, given: string): void {
     throw notAPackage(`${given} is older than the preceding release, so it cannot work with this one`);
 }
 
-/** Uses those that the package has; then those of the current release, if it names the same; and otherwise the registry. */
+/**
+ * Uses those that the package has; then those of the current release, if it names the same; and otherwise the
+ * registry.
+ */
 async function dependenciesOf(at: Surroundings, source: string, work: string): Promise<DependencyPlan> {
   const current = realpathSync(at.paths.current);
   const within = (root: string): Resolver =>
@@ -89,8 +92,8 @@ async function dependenciesOf(at: Surroundings, source: string, work: string): P
 }
 
 /**
- * Gives a staged release its only dependencies: esbuild's program and koffi's addon. {@link dependenciesOf} may leave them out,
- * because the package of each platform is optional.
+ * Gives a staged release its only dependencies: esbuild's program and koffi's addon. {@link dependenciesOf}
+ * may leave them out, because the package of each platform is optional.
  */
 export async function bringInBinaries(at: Surroundings, release: string): Promise<void> {
   for (const prefix of ['@esbuild/', '@koromix/koffi-'])

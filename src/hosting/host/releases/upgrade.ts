@@ -2,9 +2,11 @@
  * `baton host upgrade`.
  *
  *   UP1  nothing is drained or restarted before the new release has run, and the leader has agreed;
- *   UP2  once the link is switched, the command ends with all processes on the new release, or on the last healthy one;
+ *   UP2  once the link is switched, the command ends with all processes on the new release, or on the last
+ *        healthy one;
  *   UP3  the worker is uncordoned however the command ends. If it is killed, the leader does that later;
- *   UP4  the only worker stops while no data plane serves. A running request could not call another function any more.
+ *   UP4  the only worker stops while no data plane serves. A running request could not call another function
+ *        any more.
  */
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { BatonError, explain, isBatonError } from '../../../lib/errors.ts';

@@ -24,7 +24,10 @@ export interface SupervisorReply {
 export const serviceDirectory = (paths: HostPaths, service: Service): string =>
   join(logsDirectory(paths), service);
 
-/** The path of a socket has at most 107 bytes (unix(7)), so it leads through a descriptor of the agent's directory. */
+/**
+ * The path of a socket has at most 107 bytes (unix(7)), so it leads through a descriptor of the agent's
+ * directory.
+ */
 export function socketPath({ agent }: HostPaths): { readonly path: string; readonly close: () => void } {
   const directory = openSync(agent, 'r');
   return { path: `/proc/self/fd/${directory}/supervisor.sock`, close: () => closeSync(directory) };

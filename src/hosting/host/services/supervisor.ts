@@ -1,6 +1,7 @@
 /**
- * Takes systemd's place with `--no-systemd`: runs the agent and the other processes, restarts them, and keeps their logs. It stays the same
- * process across upgrades, so its commands and its socket's protocol must work with later releases.
+ * Takes systemd's place with `--no-systemd`: runs the agent and the other processes, restarts them, and keeps
+ * their logs. It stays the same process across upgrades, so its commands and its socket's protocol must work
+ * with later releases.
  *
  *   FG1  no process outlives the supervisor, however that ends.
  */
@@ -85,7 +86,10 @@ export class Supervisor {
     this.#guardian.stdin.on('error', () => undefined);
   }
 
-  /** Starts the agent, which starts the others. The caller has the host's lock, and has found no other supervisor. */
+  /**
+   * Starts the agent, which starts the others. The caller has the host's lock, and has found no other
+   * supervisor.
+   */
   async open(): Promise<void> {
     makePrivateDirectory(logsDirectory(this.#paths));
     // They exist only if an earlier supervisor was killed together with its guardian.

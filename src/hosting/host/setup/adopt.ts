@@ -1,9 +1,11 @@
 /**
  * Puts a running host with static files under `baton host` (deploy/systemd/README.md#adopt-baton-host).
  *
- *   HO1  no data is deleted, and no file is replaced before its backup is complete. A repeated attempt reads the backup;
+ *   HO1  no data is deleted, and no file is replaced before its backup is complete. A repeated attempt reads
+ *        the backup;
  *   HO2  the processes restart one at a time, and only while the other replicas are up;
- *   HO3  only a replica with the cluster key can admit hosts, so one of those leads until all replica hosts are adopted.
+ *   HO3  only a replica with the cluster key can admit hosts, so one of those leads until all replica hosts
+ *        are adopted.
  */
 import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
@@ -197,7 +199,10 @@ async function demandUsualUnits({ machine, paths }: Surroundings, self: StaticHo
   await demandFreePorts('0.0.0.0', added.flat());
 }
 
-/** This host will accept only the keys in the directory, so the other hosts must have these. An adopted host has a new certificate. */
+/**
+ * This host will accept only the keys in the directory, so the other hosts must have these. An adopted host
+ * has a new certificate.
+ */
 async function demandCurrentCertificates(
   { progress }: Surroundings,
   self: StaticHost,
@@ -307,7 +312,10 @@ async function takeOver(
   for (const unit of own) await restartUntilHealthy(at, record, unit);
 }
 
-/** Makes the backup that must be complete before any file is replaced. A repeated attempt keeps the first one (HO1). */
+/**
+ * Makes the backup that must be complete before any file is replaced. A repeated attempt keeps the first one
+ * (HO1).
+ */
 async function backUp({ paths, progress }: Surroundings): Promise<void> {
   const backup = backupOf(paths);
   if (existsSync(backup)) return;
@@ -324,7 +332,10 @@ async function backUp({ paths, progress }: Surroundings): Promise<void> {
   progress(`the previous files are in ${backup}, and your own keys in ${settingsFile(paths)}`);
 }
 
-/** HO3: after an election, a replica that is not adopted may lead for a moment. It refuses calls about hosts, and clients without a certificate. */
+/**
+ * HO3: after an election, a replica that is not adopted may lead for a moment. It refuses calls about hosts,
+ * and clients without a certificate.
+ */
 export async function atAdoptedLeader<T>({ signal }: Surroundings, call: () => Promise<T>): Promise<T> {
   const once = async (): Promise<Attempt<{ value: T }>> => {
     try {

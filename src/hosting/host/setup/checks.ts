@@ -72,7 +72,10 @@ export function demandUnused(paths: HostPaths): void {
     });
 }
 
-/** @returns the address for the host's listeners: a loopback address itself, and otherwise all of this machine's */
+/**
+ * @returns the address for the host's listeners: a loopback address itself, and otherwise all of this
+ *   machine's
+ */
 export async function listenHostFor(address: string, argument = '--address'): Promise<string> {
   const found = await lookup(address, { all: true }).catch(() => {
     throw refusal(
@@ -117,8 +120,8 @@ export async function isLocalAddress(address: string): Promise<boolean> {
 }
 
 /**
- * Reads the cluster's clock from the Date header of a replica's health check. The certificate is not verified: a wrong clock would make that
- * fail with a misleading error, and nothing secret is sent.
+ * Reads the cluster's clock from the Date header of a replica's health check. The certificate is not
+ * verified: a wrong clock would make that fail with a misleading error, and nothing secret is sent.
  * @returns this host's address on that connection, and as the replica sees it
  */
 export async function demandSameClock(

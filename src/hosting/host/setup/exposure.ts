@@ -1,4 +1,7 @@
-/** Warnings about a host's public addresses: ports that should not be open there, and those that should. Nothing here changes the host. */
+/**
+ * Warnings about a host's public addresses: ports that should not be open there, and those that should.
+ * Nothing here changes the host.
+ */
 import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -149,7 +152,10 @@ function publicAddressHint({ record, own, inCluster }: Exposure, paths: HostPath
   );
 }
 
-/** For a host of an earlier release. Undefined: it has no public IPv6 address, or its operator has chosen where ports 443 and 80 listen. */
+/**
+ * For a host of an earlier release. Undefined: it has no public IPv6 address, or its operator has chosen
+ * where ports 443 and 80 listen.
+ */
 export function ipv6Hint(paths: HostPaths, record: HostRecord): string | undefined {
   if (outwardHost(record) !== '0.0.0.0') return undefined;
   const found = ownAddresses().find(({ address }) => isIPv6(address) && !isPrivate(address));

@@ -1,4 +1,7 @@
-/** The first host of a cluster makes the authority and the credentials, runs with them, and then gives them to the table of hosts. */
+/**
+ * The first host of a cluster makes the authority and the credentials, runs with them, and then gives them to
+ * the table of hosts.
+ */
 import { createPublicKey, randomBytes } from 'node:crypto';
 import { ApiClient, type HostConfig, type InitHostsRequest } from '../../../api/client/client.ts';
 import { keyHashOf } from '../../../tls/certificate.ts';

@@ -114,7 +114,10 @@ function callJoin(
   return client.call('joinHost', request).finally(() => client.close());
 }
 
-/** For a host that has joined and serves. Undefined: all workers have one processor, or the cluster does not say. */
+/**
+ * For a host that has joined and serves. Undefined: all workers have one processor, or the cluster does not
+ * say.
+ */
 export async function processorWarning(
   options: Pick<JoinOptions, 'server' | 'token'>,
   record: HostRecord,

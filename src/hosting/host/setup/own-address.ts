@@ -17,8 +17,8 @@ const PUBLIC_PORTS = [443, 80];
 type OwnAddress = Pick<HostRecord, 'address' | 'publicAddress'>;
 
 /**
- * A cloud maps a public address to a private one, behind a firewall that opens only the ports for browsers. The cluster's processes then
- * use the private address.
+ * A cloud maps a public address to a private one, behind a firewall that opens only the ports for browsers.
+ * The cluster's processes then use the private address.
  * @returns an error if the address does not lead here
  */
 export async function ownAddress(given: string): Promise<OwnAddress | BatonError> {
@@ -46,7 +46,10 @@ async function leadsHere(host: string, port: number, listenHost: string): Promis
   return (await whileSending(nonce, listenHost, [port], receive).catch(() => '')) === nonce;
 }
 
-/** The source address of the route to it. Connecting a UDP socket sends no packet. Undefined: there is no route. */
+/**
+ * The source address of the route to it. Connecting a UDP socket sends no packet. Undefined: there is no
+ * route.
+ */
 async function addressTowards(host: string): Promise<string | undefined> {
   const { address, family } = await lookup(host);
   const socket = createSocket(family === 6 ? 'udp6' : 'udp4');

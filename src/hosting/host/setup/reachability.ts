@@ -10,7 +10,9 @@ import type { HostRecord } from '../record.ts';
 
 const CONNECT_MS = 5_000;
 
-/** Makes a dry run in which the leader connects to these ports of the address, and expects the nonce at each. */
+/**
+ * Makes a dry run in which the leader connects to these ports of the address, and expects the nonce at each.
+ */
 type Probe = (
   address: string,
   probe: { nonce: string; ports: number[] },

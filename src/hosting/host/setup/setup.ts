@@ -1,9 +1,12 @@
 /**
  * The steps that `init` and `join` share. Each can be repeated after an interruption.
  *
- *   HU1  nothing is changed, and no token is used, before all checks have passed. Only packages for jails are installed earlier;
- *   HU2  the host secret and the keys are on disk before the cluster receives them, so a repeated request is the same request;
- *   HU3  no process runs before the record's stage is `member`, except in an adoption (adopt.ts), which never erases the host.
+ *   HU1  nothing is changed, and no token is used, before all checks have passed. Only packages for jails are
+ *        installed earlier;
+ *   HU2  the host secret and the keys are on disk before the cluster receives them, so a repeated request is
+ *        the same request;
+ *   HU3  no process runs before the record's stage is `member`, except in an adoption (adopt.ts), which never
+ *        erases the host.
  */
 import { existsSync, mkdirSync } from 'node:fs';
 import { stringify } from 'yaml';

@@ -1,4 +1,7 @@
-/** Reads the files that `baton generate hosts` wrote, for an adoption. Nothing here changes a file, and no error quotes a credential. */
+/**
+ * Reads the files that `baton generate hosts` wrote, for an adoption. Nothing here changes a file, and no
+ * error quotes a credential.
+ */
 import { createPublicKey, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -26,7 +29,10 @@ export interface StaticHost {
   readonly paths: HostPaths;
   readonly isReplica: boolean;
   readonly documents: Documents;
-  /** The values of its files, as the cluster would send them. The lists of other hosts' users and keys are empty. */
+  /**
+   * The values of its files, as the cluster would send them. The lists of other hosts' users and keys are
+   * empty.
+   */
   readonly config: HostConfig;
   readonly publicKeys: PerProcess;
   readonly certificates: Readonly<Partial<Record<Unit, X509Certificate>>>;
@@ -112,7 +118,10 @@ const ADDED = /^[\w-]+\.(?:admin|queue|queue\.elastic|clientCertificates|hosts|t
 const DERIVED = /^(?:[\w-]+\.nats\.servers|worker\.isolation)$/;
 const EVERYWHERE: ReadonlySet<unknown> = new Set(['0.0.0.0', '::']);
 
-/** The keys in which a host's files differ from the agent's. @throws BatonError that names a key that settings.yaml cannot have */
+/**
+ * The keys in which a host's files differ from the agent's.
+ * @throws BatonError that names a key that settings.yaml cannot have
+ */
 export function settingsOf(system: HostPaths, host: StaticHost, listening: Listening): Documents {
   const refuse = (path: string, problem: string): BatonError => {
     const [unit, ...keys] = path.split('.');

@@ -64,7 +64,10 @@ export async function demandJails(at: Surroundings, settings: JailSettings): Pro
   }
 }
 
-/** Some distributions lack the programs for images, so these are optional. @returns false: nothing was missing that a package has */
+/**
+ * Some distributions lack the programs for images, so these are optional.
+ * @returns false: nothing was missing that a package has
+ */
 async function installMissing(at: Surroundings, { findings }: Report): Promise<boolean> {
   const missing = findings.flatMap(({ isOk, neededFor, remedy = '' }) => {
     const [, command, name] = INSTALL.exec(remedy) ?? [];

@@ -1,4 +1,7 @@
-/** Adds processes to the files of a local cluster and removes them, and updates the running processes without a restart. */
+/**
+ * Adds processes to the files of a local cluster and removes them, and updates the running processes without
+ * a restart.
+ */
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -43,7 +46,10 @@ export function unusedPorts(directory: string, cluster: LocalCluster, count: num
   return freePorts(cluster.host, count, new Set([...ownPorts(cluster, access), ...opened]));
 }
 
-/** Starts the new processes of `next`. cluster.json is written once all else is in place, because any later command starts its processes. */
+/**
+ * Starts the new processes of `next`. cluster.json is written once all else is in place, because any later
+ * command starts its processes.
+ */
 export async function admit(resizing: Resizing, next: LocalCluster): Promise<void> {
   const { directory, natsServer, launch } = resizing;
   const known = new Set(membersOf(directory, loadLocalCluster(directory)).map(({ id }) => id));
@@ -64,7 +70,10 @@ export async function admit(resizing: Resizing, next: LocalCluster): Promise<voi
   );
 }
 
-/** Stops processes in good order, and deletes their directories. cluster.json is written last, so that no later process inherits their state. */
+/**
+ * Stops processes in good order, and deletes their directories. cluster.json is written last, so that no
+ * later process inherits their state.
+ */
 export async function retire(directory: string, ids: readonly string[]): Promise<void> {
   const cluster = loadLocalCluster(directory);
   const members = membersOf(directory, cluster).filter(({ id }) => ids.includes(id));

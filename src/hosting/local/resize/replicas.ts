@@ -49,7 +49,10 @@ function leaderStatus(resizing: Resizing): Promise<ClusterStatus> {
 const isRefusal = (error: unknown): error is BatonError =>
   (['conflict', 'unavailable'] as const).some((code) => isBatonError(error, code));
 
-/** Repeats a call of the membership API. After a refusal the wanted number is dropped, so that a plain `baton up` works again. */
+/**
+ * Repeats a call of the membership API. After a refusal the wanted number is dropped, so that a plain `baton
+ * up` works again.
+ */
 async function change(
   resizing: Resizing,
   step: string,
@@ -91,7 +94,10 @@ async function remove(resizing: Resizing, id: string, status: ClusterStatus): Pr
   if (joining?.id === id) updatePlan(directory, { joining: undefined });
 }
 
-/** Removes replicas that the log has removed, then one that has not finished joining, then dead ones, then the newest. */
+/**
+ * Removes replicas that the log has removed, then one that has not finished joining, then dead ones, then the
+ * newest.
+ */
 export async function shrinkReplicas(resizing: Resizing, wanted: number | undefined): Promise<void> {
   const { directory } = resizing;
   for (;;) {
@@ -123,7 +129,9 @@ async function nextReplica(resizing: Resizing): Promise<LocalCluster['replicas']
   return replica;
 }
 
-/** Every existing replica must have started: a directory of an earlier release learns its first members then. */
+/**
+ * Every existing replica must have started: a directory of an earlier release learns its first members then.
+ */
 export async function growReplicas(resizing: Resizing, wanted = 0): Promise<void> {
   const { directory, launch } = resizing;
   while (settledIn(directory).length < wanted) {

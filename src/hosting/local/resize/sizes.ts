@@ -9,7 +9,10 @@ interface Range {
   readonly to: number;
 }
 
-/** Linux takes the ports of outgoing connections from here (ip_local_port_range). A worker skips those that are in use. */
+/**
+ * Linux takes the ports of outgoing connections from here (ip_local_port_range). A worker skips those that
+ * are in use.
+ */
 const EPHEMERAL: Range = { from: 32_768, to: 60_999 };
 const PREFERRED: readonly Range[] = [
   { from: PROGRAM_PORTS.from, to: EPHEMERAL.from - 1 },
@@ -38,7 +41,8 @@ export function withDataPlane(cluster: LocalCluster, caller: number, peer: numbe
 }
 
 /**
- * The other workers keep their port ranges: a data plane must not find another function at an address that it knows.
+ * The other workers keep their port ranges: a data plane must not find another function at an address that it
+ * knows.
  * @param total how many workers there will be
  * @param reserved the ports of the cluster's processes
  */

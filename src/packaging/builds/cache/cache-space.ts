@@ -58,7 +58,8 @@ export function trimCache(cache: string, maxBytes: number = limitOf(cache)): voi
         if (!isInUse(path)) rmSync(path, { recursive: true, force: true });
       }
     } catch {
-      // Another process has removed it, or it has files of another user. That is no reason to fail a deployment.
+      // Another process has removed it, or it has files of another user. That is no reason to fail a
+      // deployment.
     }
 }
 

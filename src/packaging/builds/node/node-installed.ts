@@ -29,7 +29,10 @@ const LOCK_ENTRIES: Readonly<Record<string, RegExp>> = {
   'bun.lock': /: \["(@?[^@"]+)@(\d[^"]*)"/g,
 };
 
-/** Whether the code imports a dependency that is not installed. Others may be missing on purpose, as in the standalone output of Next.js. */
+/**
+ * Whether the code imports a dependency that is not installed. Others may be missing on purpose, as in the
+ * standalone output of Next.js.
+ */
 export function lacksImportedPackage(directory: string): boolean {
   if (existsSync(join(workspaceOf(directory) ?? directory, '.pnp.cjs'))) return false;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);

@@ -44,7 +44,10 @@ const INPUT = /\/package\.json$|\.(?:patch|prisma|tgz)$/;
 /** The variables of an installation. Builds need development dependencies, and nobody answers questions. */
 const INSTALL_ENV = { NODE_ENV: 'development', CI: 'true', HUSKY: '0' };
 const YARN_ENV = { YARN_NODE_LINKER: 'node-modules' };
-/** pnpm would take the results of install scripts from its store, whatever variables they have read. Version 11 has the second prefix. */
+/**
+ * pnpm would take the results of install scripts from its store, whatever variables they have read. Version
+ * 11 has the second prefix.
+ */
 const PNPM_ENV = { npm_config_side_effects_cache: 'false', pnpm_config_side_effects_cache: 'false' };
 
 export interface NodeBuild extends Pick<RunOptions, 'env'> {

@@ -45,7 +45,10 @@ export class UsedPackages {
   loaderOfAny: string | undefined;
   readonly #project: Project;
   readonly #patches: readonly string[];
-  /** The first words of the names of tools that read their configuration, and the names of files that they mention. */
+  /**
+   * The first words of the names of tools that read their configuration, and the names of files that they
+   * mention.
+   */
   readonly #configured = new Set<string>();
   /** The beginnings of the names that the used packages compute. */
   readonly #prefixes = new Set<string>();

@@ -16,7 +16,10 @@ import { installEditable } from './install.ts';
 import type { OwnPackage } from './project.ts';
 import { succeeds, type PythonPackagesStep, type WorkCopy } from '../step.ts';
 
-/** The folders of the result: for site-packages, for the environment's programs, and for the project's directory. */
+/**
+ * The folders of the result: for site-packages, for the environment's programs, and for the project's
+ * directory.
+ */
 export const PARTS = { site: 'site', bin: 'bin', generated: 'generated' } as const;
 
 /**

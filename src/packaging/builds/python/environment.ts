@@ -68,7 +68,10 @@ PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}$here/lib/python${version}/site-packages
   writeFileSync(join(directory, '.venv/pyvenv.cfg'), `version = ${version}\n`);
 }
 
-/** Removes this machine's paths and times from the installed scripts and metadata, so that each clone of a project gets the same files. */
+/**
+ * Removes this machine's paths and times from the installed scripts and metadata, so that each clone of a
+ * project gets the same files.
+ */
 export function makePortable(directory: string, version: string): void {
   const site = siteOf(directory, version);
   const bin = join(directory, '.venv/bin');

@@ -61,7 +61,10 @@ export async function installPythonServers(
   makePortable(copy.directory, target.version);
 }
 
-/** Installs only the project, into a directory of its own. Its backend runs on this machine, whatever the workers' platform is. */
+/**
+ * Installs only the project, into a directory of its own. Its backend runs on this machine, whatever the
+ * workers' platform is.
+ */
 export async function installEditable(
   { target, manager }: PythonPackagesStep,
   copy: WorkCopy,

@@ -85,7 +85,8 @@ export function addOwnPackage({ scratch, directory }: WorkCopy): void {
   const names = new Set(distributionsIn([join(result, PARTS.site)]).map(({ name }) => name));
   if (recordIn(result) === undefined) return;
   const sites = sitePackages(join(directory, '.venv'));
-  // The metadata of an earlier version would hide this one: in the environment under `baton dev`, or from setuptools among the sources.
+  // The metadata of an earlier version would hide this one: in the environment under `baton dev`, or from
+  // setuptools among the sources.
   const ofSources = ownFiles(directory).directories.filter((path) => path.endsWith('.egg-info'));
   for (const place of new Set([...sites, ...ofSources.map((path) => dirname(path))]))
     for (const { name, path } of distributionsIn([place]))

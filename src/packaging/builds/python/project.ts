@@ -71,7 +71,10 @@ function isInstalledByTool(directory: string, file: unknown): boolean {
   );
 }
 
-/** Whether the project may lack something if it runs from its directory alone: a script, its modules in `src`, or its metadata. */
+/**
+ * Whether the project may lack something if it runs from its directory alone: a script, its modules in `src`,
+ * or its metadata.
+ */
 export function gainsByInstallation(directory: string, { scripts }: OwnPackage): boolean {
   const hasSources = entriesOf(join(directory, 'src')).some(
     ({ name }) => statOf(join(directory, 'src', name, '__init__.py')) !== undefined,

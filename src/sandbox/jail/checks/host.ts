@@ -1,4 +1,7 @@
-/** What this host can do to isolate functions. Each thing is tried, up to a whole jail, and nothing of it is left. */
+/**
+ * What this host can do to isolate functions. Each thing is tried, up to a whole jail, and nothing of it is
+ * left.
+ */
 import { BatonError, explain } from '../../../lib/errors.ts';
 import { loadKoffi } from '../../../os/koffi.ts';
 import { firewallCommands } from '../network/host-firewalls.ts';
@@ -86,7 +89,10 @@ export async function examineHost({ runtime, sandboxNetwork }: HostOptions): Pro
   };
 }
 
-/** Tries name resolution, forwarding, host ports and incoming connections, on a host that can isolate functions. */
+/**
+ * Tries name resolution, forwarding, host ports and incoming connections, on a host that can isolate
+ * functions.
+ */
 export async function examineNetwork({ sandboxNetwork }: HostOptions): Promise<readonly Finding[]> {
   const addresses = await examineAddresses(sandboxNetwork);
   if (!addresses.isOk) return [];
@@ -171,7 +177,10 @@ export function lacksOnlyAddresses({ findings }: HostReport): boolean {
   return first?.name === ADDRESSES && (next === undefined || isInconclusive(next.detail));
 }
 
-/** The host has the programs for jails. npm skips an optional dependency that it cannot fetch, and reports success. */
+/**
+ * The host has the programs for jails. npm skips an optional dependency that it cannot fetch, and reports
+ * success.
+ */
 export function lacksKoffi({ findings }: HostReport): boolean {
   return findings[0]?.name === KOFFI;
 }

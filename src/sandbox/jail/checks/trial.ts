@@ -33,7 +33,10 @@ export interface Tried {
   readonly error: string | undefined;
 }
 
-/** Stem cells get their function's files this way. crun 1.27 fails it (https://github.com/containers/crun/issues/2097). */
+/**
+ * Stem cells get their function's files this way. crun 1.27 fails it
+ * (https://github.com/containers/crun/issues/2097).
+ */
 export const LATE_MOUNTS = 'late mounts';
 
 const RULES = rulesOf({
@@ -108,7 +111,11 @@ const STEM_CELL = `: >/run/started; n=${20 * TIMEOUT_S}
 until [ -e /run/mounted ] || [ $((n -= 1)) = 0 ]; do sleep 0.05; done
 [ ! -e "$1/handler" ] || : >/run/found`;
 
-/** Runs a jail with the mounts of a handler. @param parent has `root` and `files` @returns whether it saw files that were mounted after its start */
+/**
+ * Runs a jail with the mounts of a handler.
+ * @param parent has `root` and `files`
+ * @returns whether it saw files that were mounted after its start
+ */
 async function runJail({ keeper, oci, id, cgroup }: TrialSite, parent: string): Promise<boolean> {
   const root = join(parent, 'root');
   const path = join(parent, 'bundle');

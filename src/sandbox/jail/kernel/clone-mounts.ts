@@ -1,8 +1,10 @@
 /**
- * The root directories of clones. Each is a copy of its jail's mounts with writable directories of its own, and the clone enters it with
- * chroot(2). They are mounted from outside, in the jail's mount namespace, because code in a jail can neither mount nor create a namespace.
+ * The root directories of clones. Each is a copy of its jail's mounts with writable directories of its own,
+ * and the clone enters it with chroot(2). They are mounted from outside, in the jail's mount namespace,
+ * because code in a jail can neither mount nor create a namespace.
  *
- * The function's code may run meanwhile. Every path here is read-only, a mount point, or owned by the host's root, so it cannot redirect one.
+ * The function's code may run meanwhile. Every path here is read-only, a mount point, or owned by the host's
+ * root, so it cannot redirect one.
  */
 import { chmodSync, chownSync, mkdirSync, opendirSync, openSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -17,7 +19,10 @@ export const CLONE_ROOTS = '/baton/clones';
 const WRITABLE = ['/tmp', '/dev/shm', '/app'];
 const FLAGS = MS.NOSUID | MS.NODEV;
 
-/** @param namespace of a template's jail @returns a descriptor of {@link CLONE_ROOTS}, which the caller closes */
+/**
+ * @param namespace of a template's jail
+ * @returns a descriptor of {@link CLONE_ROOTS}, which the caller closes
+ */
 export function mountCloneRoots(namespace: number): number {
   return inside('mnt', namespace, () => {
     mount('tmpfs', CLONE_ROOTS, FLAGS, 'mode=711');
@@ -28,7 +33,8 @@ export function mountCloneRoots(namespace: number): number {
 }
 
 /**
- * @param name of a new directory in {@link CLONE_ROOTS}. Its removal from another namespace unmounts everything in it (mount_namespaces(7)).
+ * @param name of a new directory in {@link CLONE_ROOTS}. Its removal from another namespace unmounts
+ *   everything in it (mount_namespaces(7)).
  * @param sizeMiB of all that the clone writes
  * @returns the root, as the jail sees it
  */

@@ -14,7 +14,9 @@ function enter(kind: Kind, namespace: number): void {
   checked(`enter a ${kind} namespace`, libc().setns(namespace, TYPES[kind]));
 }
 
-/** Gives the thread a root, a directory and a umask of its own, and moves it to the namespaces of a process. */
+/**
+ * Gives the thread a root, a directory and a umask of its own, and moves it to the namespaces of a process.
+ */
 export function settleWith(pid: number): void {
   for (const kind of ['mnt', 'net'] as const) home[kind] = openSync(`/proc/${pid}/ns/${kind}`, 'r');
   checked('detach a thread', libc().unshare(CLONE_FS));
@@ -38,7 +40,10 @@ export function inside<T>(kind: Kind, namespace: number, work: () => T): T {
   }
 }
 
-/** Runs `work` in a new namespace. It lasts until the descriptor is closed, which happens here only if `work` throws. */
+/**
+ * Runs `work` in a new namespace. It lasts until the descriptor is closed, which happens here only if `work`
+ * throws.
+ */
 export function insideNew<T>(kind: Kind, work: (namespace: number) => T): T {
   checked(`create a ${kind} namespace`, libc().unshare(TYPES[kind]));
   let namespace: number | undefined;

@@ -63,7 +63,8 @@ export function openNetlink(protocol: keyof typeof PROTOCOLS): number {
 const reply = Buffer.alloc(HEADER_BYTES + 4);
 
 /**
- * The kernel handles the messages during the write, and reports failures without being asked. Other replies are discarded.
+ * The kernel handles the messages during the write, and reports failures without being asked. Other replies
+ * are discarded.
  * @param action for the error of the first message that fails
  */
 export function send(action: string, socket: number, messages: readonly Buffer[]): void {

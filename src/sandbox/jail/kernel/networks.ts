@@ -59,7 +59,11 @@ export interface NetworkPlan {
   readonly hostPorts: HostPorts | undefined;
 }
 
-/** `struct ifinfomsg`. @param index 0: an attribute names the interface @param flags those that are switched on */
+/**
+ * `struct ifinfomsg`.
+ * @param index 0: an attribute names the interface
+ * @param flags those that are switched on
+ */
 const link = (index: number, flags = 0): Bytes => u32(0).concat(u32(index), u32(flags), u32(flags));
 const named = (name: string): Bytes => attribute(IFLA.IFNAME, text(name));
 const up = (index: number): Buffer => message(RTM.SETLINK, 0, link(index, IFF_UP));
@@ -85,7 +89,9 @@ function pair(port: number, group: number, namespace: number): Buffer {
   return message(RTM.NEWLINK, CREATE, link(0), ...own, ONE_QUEUE, kind);
 }
 
-/** Brings one end up. Its peer is a permanent neighbour, so neither side has to ask for the other's address. */
+/**
+ * Brings one end up. Its peer is a permanent neighbour, so neither side has to ask for the other's address.
+ */
 function connect(
   index: number,
   scope: number,
@@ -156,7 +162,8 @@ export function makeNetwork(port: number, { range, group, hostPorts }: NetworkPl
       sendHere(action, 'route', [up(LOOPBACK_INDEX), ...changes, defaultRoute(gateway)]);
       if (hostPorts !== undefined) leadToHost(addresses, own, inner, hostPorts);
     });
-    // The end that was up first drops packets until the kernel has noticed its carrier. Since Linux 6.8, a query makes it do that now.
+    // The end that was up first drops packets until the kernel has noticed its carrier. Since Linux 6.8, a
+    // query makes it do that now.
     send(action, host, [message(RTM.GETLINK, 0, link(outer))]);
     return namespace;
   } catch (error) {
@@ -168,7 +175,8 @@ export function makeNetwork(port: number, { range, group, hostPorts }: NetworkPl
 }
 
 /**
- * A network without addresses or processes, whose interfaces look like those of a sandbox. Its link ends in a second namespace.
+ * A network without addresses or processes, whose interfaces look like those of a sandbox. Its link ends in a
+ * second namespace.
  * @returns descriptors of both namespaces
  */
 export function makeModelNetwork(): readonly [model: number, peer: number] {
@@ -220,8 +228,8 @@ export function redirect(namespace: number, from: number, to: number): void {
 }
 
 /**
- * Deletes the interfaces, which lingering connections would keep alive with their namespaces. The kernel takes tens of milliseconds for
- * that, so another thread waits for it.
+ * Deletes the interfaces, which lingering connections would keep alive with their namespaces. The kernel
+ * takes tens of milliseconds for that, so another thread waits for it.
  * @param group of no other interfaces: deleted as one, they cost the kernel as much as a single one
  */
 export async function removeNetworks(

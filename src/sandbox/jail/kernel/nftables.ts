@@ -1,6 +1,7 @@
 /**
- * Messages for the packet filter inside a jail, as `nft --debug=netlink` shows them. Starting `nft` would cost each jail milliseconds, and its library
- * ends the process on some errors. The numbers are those of linux/netfilter/nf_tables.h; all tables are for IPv4.
+ * Messages for the packet filter inside a jail, as `nft --debug=netlink` shows them. Starting `nft` would
+ * cost each jail milliseconds, and its library ends the process on some errors. The numbers are those of
+ * linux/netfilter/nf_tables.h; all tables are for IPv4.
  */
 import {
   attribute,

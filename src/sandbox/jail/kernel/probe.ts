@@ -1,4 +1,7 @@
-/** Asks whether a jail listens on a port. A start asks many times, and a socket of Node costs much more than these calls. */
+/**
+ * Asks whether a jail listens on a port. A start asks many times, and a socket of Node costs much more than
+ * these calls.
+ */
 import { closeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { accepts } from '../../process/start/connecting.ts';

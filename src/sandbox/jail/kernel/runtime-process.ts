@@ -1,4 +1,7 @@
-/** A running OCI runtime, as the driver sees a child process. Node does not know this child, so it is reaped here. */
+/**
+ * A running OCI runtime, as the driver sees a child process. Node does not know this child, so it is reaped
+ * here.
+ */
 import { EventEmitter } from 'node:events';
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';

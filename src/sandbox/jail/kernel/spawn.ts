@@ -1,6 +1,6 @@
 /**
- * Starts an OCI runtime in a jail's namespaces and cgroup, with posix_spawn(3). Node's own spawn copies the page tables of the worker, and
- * needs further programs to get there.
+ * Starts an OCI runtime in a jail's namespaces and cgroup, with posix_spawn(3). Node's own spawn copies the
+ * page tables of the worker, and needs further programs to get there.
  */
 import { closeSync, fchmodSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,10 @@ import { inside } from './namespaces.ts';
 
 const AF_UNIX = 1;
 const SYS_PIDFD_OPEN = 434;
-/** POSIX_SPAWN_SETSIGDEF, _SETSIGMASK and _SETSID: a session of its own, in which no signal is ignored or blocked. */
+/**
+ * POSIX_SPAWN_SETSIGDEF, _SETSIGMASK and _SETSID: a session of its own, in which no signal is ignored or
+ * blocked.
+ */
 const SPAWN_FLAGS = 0x04 | 0x08 | 0x80;
 /** More than the C libraries' opaque structures need. */
 const STRUCTURE_BYTES = 512;
@@ -24,7 +27,10 @@ export interface SpawnPlan {
   readonly network: number | undefined;
   /** Undefined: it stays in the worker's. */
   readonly cgroup: CgroupEntry | undefined;
-  /** A path for an empty file as stdin. It is not the host's /dev/null, because crun gives stdin to the user inside. */
+  /**
+   * A path for an empty file as stdin. It is not the host's /dev/null, because crun gives stdin to the user
+   * inside.
+   */
   readonly input: string;
   /** Instead of `input`: a pipe from the worker, or the descriptor of a terminal, which is its stdout too. */
   readonly attached?: 'pipe' | number | undefined;
@@ -61,7 +67,8 @@ export function spawnRuntime(plan: SpawnPlan): Spawned {
     return near;
   };
   const pipeAs = (as: number): number => {
-    // Many programs open /dev/stdout, which the kernel refuses where it is a socket (ENXIO of open(2)), or another user's pipe.
+    // Many programs open /dev/stdout, which the kernel refuses where it is a socket (ENXIO of open(2)), or
+    // another user's pipe.
     const pipe = connect(as, (ends) => libc().pipe2(ends, CLOSE_ON_EXEC));
     fchmodSync(pipe, 0o666);
     return pipe;
@@ -106,9 +113,10 @@ function watch(pid: number): number {
 }
 
 /**
- * Moving a whole process makes the kernel wait some 10 ms. In version 1 this thread moves itself instead, which does not, and the process
- * inherits the cgroup. Version 2 keeps the threads of a process together, so a shell moves itself and then becomes the runtime.
- * Only hosts without file leases need that ({@link ../runtime-start.ts}).
+ * Moving a whole process makes the kernel wait some 10 ms. In version 1 this thread moves itself instead,
+ * which does not, and the process inherits the cgroup. Version 2 keeps the threads of a process together, so
+ * a shell moves itself and then becomes the runtime. Only hosts without file leases need that
+ * ({@link ../runtime-start.ts}).
  */
 function spawnInCgroup({ argv, env, cgroup }: SpawnPlan, descriptors: ReadonlyMap<number, number>): number {
   if (cgroup === undefined) return spawn(argv, env, descriptors);

@@ -1,6 +1,7 @@
 /**
- * A thread of the worker in the keeper's namespaces. It makes the system calls for jails, in the order of their calls: namespaces belong to
- * threads, and the worker's event loop must not wait for the kernel's locks.
+ * A thread of the worker in the keeper's namespaces. It makes the system calls for jails, in the order of
+ * their calls: namespaces belong to threads, and the worker's event loop must not wait for the kernel's
+ * locks.
  */
 import { BatonError } from '../../../lib/errors.ts';
 import { startThread } from '../../../os/thread.ts';

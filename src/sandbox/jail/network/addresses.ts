@@ -1,16 +1,17 @@
 /**
- * Addresses and interfaces of sandboxes. They follow from a sandbox's port, so that workers of one host need no agreement.
+ * Addresses and interfaces of sandboxes. They follow from a sandbox's port, so that workers of one host need
+ * no agreement.
  *
- * A worker occupies one address for each of its `ports`, by default 198.18.78.32 to 198.18.117.47, and also 198.18.0.1, 198.18.3.253 and
- * 198.18.3.254. Traffic to the rest of the range is not affected. If no range is free, the worker does not start, even with `isolation:
- * auto`.
+ * A worker occupies one address for each of its `ports`, by default 198.18.78.32 to 198.18.117.47, and also
+ * 198.18.0.1, 198.18.3.253 and 198.18.3.254. Traffic to the rest of the range is not affected. If no range is
+ * free, the worker does not start, even with `isolation: auto`.
  */
 import { assert } from '../../../lib/assert.ts';
 import { BatonError } from '../../../lib/errors.ts';
 
 /**
- * In order of preference. RFC 2544 reserves the first two for benchmarks of network devices, but proxies such as mihomo and sing-box take
- * their fake addresses from there. None of a range leaves the host.
+ * In order of preference. RFC 2544 reserves the first two for benchmarks of network devices, but proxies such
+ * as mihomo and sing-box take their fake addresses from there. None of a range leaves the host.
  */
 const RANGES = ['198.18.0.0/16', '198.19.0.0/16', '10.198.0.0/16', '172.30.0.0/16'];
 /** A route with a shorter prefix is a default route or a part of one, as VPNs install them. */
@@ -19,7 +20,9 @@ const SHORTEST_PREFIX = 8;
 export const GATEWAY_MAC = '02:00:c6:12:00:01';
 /** The prefix of the names of all sandbox interfaces on the host, of every worker. */
 export const INTERFACE = 'baton-';
-/** The same for the stand-in host of a network trial. Firewall rules for {@link INTERFACE} do not match it. */
+/**
+ * The same for the stand-in host of a network trial. Firewall rules for {@link INTERFACE} do not match it.
+ */
 export const TRIAL_INTERFACE = 'batontrial';
 
 /** No sandbox has one of the named addresses, because no port is below 1,024. */

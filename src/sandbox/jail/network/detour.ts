@@ -1,7 +1,7 @@
 /**
- * Makes the stand-in host of a network trial appear behind the interface of the default route, since a firewall's rules may name that
- * interface. Packets for the stand-in pass all rules as if they left there, and are diverted just before they would. Its responses are
- * injected as if they arrived there.
+ * Makes the stand-in host of a network trial appear behind the interface of the default route, since a
+ * firewall's rules may name that interface. Packets for the stand-in pass all rules as if they left there,
+ * and are diverted just before they would. Its responses are injected as if they arrived there.
  */
 import { connect } from 'node:net';
 import { quoted, type Keeper } from '../keeper.ts';
@@ -27,9 +27,11 @@ export interface StandIn {
 export const STAND_IN_MAC = '02:00:c6:13:00:01';
 
 /**
- * Diverts the packets for `outside` until the keeper ends. That needs Linux 5.16, `tc` and an Ethernet interface.
+ * Diverts the packets for `outside` until the keeper ends. That needs Linux 5.16, `tc` and an Ethernet
+ * interface.
  * @param sandbox the address and the interface of the trial's sandbox
- * @returns whether this host itself reaches the stand-in that way. If it does and the sandbox does not, a firewall tells them apart
+ * @returns whether this host itself reaches the stand-in that way. If it does and the sandbox does not, a
+ *   firewall tells them apart
  */
 export async function divert(
   keeper: Keeper,

@@ -1,4 +1,7 @@
-/** A worker's table in the host's packet filter. It follows the host's forwarding, default routes and IPv6 listeners while the worker runs. */
+/**
+ * A worker's table in the host's packet filter. It follows the host's forwarding, default routes and IPv6
+ * listeners while the worker runs.
+ */
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -20,7 +23,10 @@ const REFRESH_MS = 500;
 export type FirewallOptions = Omit<RulesOptions, 'table' | 'open' | 'shut' | 'uplinks' | 'exits'>;
 
 export class Firewall {
-  /** Interfaces of this worker's sandboxes are in this group, without egress in the next, and at their end in the one after. */
+  /**
+   * Interfaces of this worker's sandboxes are in this group, without egress in the next, and at their end in
+   * the one after.
+   */
   readonly group: number = randomInt(1 << 20, 1 << 28) * 4;
   readonly #table = `${INTERFACE}${this.group}`;
   readonly #keeper: Keeper;
@@ -90,7 +96,8 @@ export class Firewall {
   }
 
   /**
-   * Leads a port of this host to the same port at the address of a jail. It launches no program: the `nft` that owns the table gets a line.
+   * Leads a port of this host to the same port at the address of a jail. It launches no program: the `nft`
+   * that owns the table gets a line.
    * @param address undefined: no longer
    */
   async forward(port: number, address: string | undefined): Promise<void> {
@@ -150,8 +157,9 @@ export class Firewall {
   }
 
   /**
-   * A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for sandboxes too. NetworkManager
-   * resets a single interface whenever it activates its connection, and a new interface begins without forwarding.
+   * A write to `ip_forward` changes all interfaces: the host becomes a router, or stops forwarding for
+   * sandboxes too. NetworkManager resets a single interface whenever it activates its connection, and a new
+   * interface begins without forwarding.
    */
   async #followForwarding(present: readonly string[]): Promise<void> {
     const forwards = await this.#keeper.run(HOST_FORWARDS);
@@ -186,7 +194,10 @@ function defaultRoutesIn(table: string): string {
   return table.match(/^\S+\t0{8}\t/gm)?.join() ?? '';
 }
 
-/** Those that may lead to other hosts. The main routing table does not show them all: a VPN often has a table of its own. */
+/**
+ * Those that may lead to other hosts. The main routing table does not show them all: a VPN often has a table
+ * of its own.
+ */
 function interfacesIn(devices: string): string[] {
   const all = devices.match(/[^\s:]+(?=:)/g) ?? [];
   return all.filter(

@@ -1,10 +1,12 @@
 /**
- * Forwarding for sandboxes on a host that does not forward. A packet from outside is forwarded if the interface that it comes in by does
- * (ip-sysctl, conf/interface/forwarding), so these are switched on, and rules keep the host from becoming a router for others.
- * Within a second, it follows a new interface, one that NetworkManager resets, and `net.ipv4.ip_forward=1`. It never changes IPv6 routing.
+ * Forwarding for sandboxes on a host that does not forward. A packet from outside is forwarded if the
+ * interface that it comes in by does (ip-sysctl, conf/interface/forwarding), so these are switched on, and
+ * rules keep the host from becoming a router for others. Within a second, it follows a new interface, one
+ * that NetworkManager resets, and `net.ipv4.ip_forward=1`. It never changes IPv6 routing.
  *
- *   NF1  an interface that forwards for sandboxes only is named in a set `uplinks` on the host: in the table of each worker, which outlives a
- *        flush of all rules, and in one of all workers, which outlives them if all their processes are killed at once.
+ *   NF1  an interface that forwards for sandboxes only is named in a set `uplinks` on the host: in the table
+ *        of each worker, which outlives a flush of all rules, and in one of all workers, which outlives them
+ *        if all their processes are killed at once.
  */
 import { quoted } from '../keeper.ts';
 import { INTERFACE } from './addresses.ts';
@@ -12,7 +14,10 @@ import { INTERFACE } from './addresses.ts';
 const SHARED = `${INTERFACE}forwarding`;
 const SETTINGS = '/proc/sys/net/ipv4';
 
-/** Refuses IPv4 packets that are not for a sandbox, unless another program has translated them or accepted their connection. */
+/**
+ * Refuses IPv4 packets that are not for a sandbox, unless another program has translated them or accepted
+ * their connection.
+ */
 export function routerRules(uplinks: readonly string[]): string {
   const elements =
     uplinks.length === 0 ? '' : `elements = { ${uplinks.map((name) => `"${name}"`).join(', ')} };`;
@@ -28,7 +33,10 @@ export function routerRules(uplinks: readonly string[]): string {
   }`;
 }
 
-/** One worker of a host at a time: the lock is on the network namespace itself. The function writes the names of all uplinks. */
+/**
+ * One worker of a host at a time: the lock is on the network namespace itself. The function writes the names
+ * of all uplinks.
+ */
 function underLock(commands: string): string {
   return `{ flock 9 && {
 uplinks() {
@@ -70,7 +78,10 @@ END
 (cd ${SETTINGS}/conf && for name in ${uplinks.map(quoted).join(' ')} ${INTERFACE}*; do { echo 1 >$name/forwarding; } 2>/dev/null || [ ! -d $name ]; done)`);
 }
 
-/** For the end of the worker with this table: the last of the host switches forwarding off, unless the host forwards by now. */
+/**
+ * For the end of the worker with this table: the last of the host switches forwarding off, unless the host
+ * forwards by now.
+ */
 export function stopForwarding(table: string): string {
   return underLock(`if ! nft list tables | grep -v ' ${table}$' | grep -q ' ${INTERFACE}[0-9]'; then
   [ "$(cat ${SETTINGS}/ip_forward)" = 1 ] || for name in $(uplinks); do echo 0 >${SETTINGS}/conf/$name/forwarding; done

@@ -1,10 +1,16 @@
-/** Finds the other firewalls of a host that may drop or reject the packets of jails, and the commands that let them pass. */
+/**
+ * Finds the other firewalls of a host that may drop or reject the packets of jails, and the commands that let
+ * them pass.
+ */
 import { textOf } from '../../../os/kernel-files.ts';
 import { INTERFACE } from './addresses.ts';
 import { run } from '../checks/programs.ts';
 
 const FIREWALLD = 'inet firewalld';
-/** A policy or a rule that may end a packet, in the listing of nft or iptables. The verdicts of a named map are not listed. */
+/**
+ * A policy or a rule that may end a packet, in the listing of nft or iptables. The verdicts of a named map
+ * are not listed.
+ */
 const ENDING = /(?<![\w-])(?:drop|reject|queue|nfqueue|vmap @)(?!\w)/i;
 const IPTABLES_TABLES = ['filter', 'mangle', 'raw'];
 /** The interfaces that a rule can match in each hook. */

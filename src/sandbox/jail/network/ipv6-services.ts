@@ -1,4 +1,7 @@
-/** A relay for each open host port with an IPv6 listener. The firewall uses it if the port has no IPv4 listener. */
+/**
+ * A relay for each open host port with an IPv6 listener. The firewall uses it if the port has no IPv4
+ * listener.
+ */
 import { open } from 'node:fs/promises';
 import { opensPort, type HostPorts } from '../../../lib/host-ports.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -9,7 +12,10 @@ import { relayTcp, type Relay, type RelayQuota } from './relay.ts';
 const ON_LOOPBACK: ReadonlySet<string> = new Set(['[::1]', '[::]']);
 /** A line of a socket in another state than LISTEN. */
 const CONNECTION = /^ *\d+: \S+ \S+ (?!0A)\w\w /m;
-/** A listing walks the kernel's whole table of connections. While the number of IPv6 sockets stays the same, it is repeated this rarely. */
+/**
+ * A listing walks the kernel's whole table of connections. While the number of IPv6 sockets stays the same,
+ * it is repeated this rarely.
+ */
 const RELIST_MS = 5_000;
 
 export class Ipv6Services {
@@ -52,7 +58,10 @@ export class Ipv6Services {
   }
 }
 
-/** The kernel lists listeners first (Documentation/networking/proc_net_tcp.rst), so the connections of a busy host are not read. */
+/**
+ * The kernel lists listeners first (Documentation/networking/proc_net_tcp.rst), so the connections of a busy
+ * host are not read.
+ */
 async function listenerLines(path: string): Promise<string> {
   const file = await open(path).catch(() => undefined);
   if (file === undefined) return '';

@@ -1,9 +1,15 @@
-/** Recognizes the addresses of this host's jails in another process than their worker, by the routes to their interfaces. */
+/**
+ * Recognizes the addresses of this host's jails in another process than their worker, by the routes to their
+ * interfaces.
+ */
 import { endianness } from 'node:os';
 import { textOf } from '../../../os/kernel-files.ts';
 import { INTERFACE } from './addresses.ts';
 
-/** The first range appears with a worker's first network. A further one needs a worker's start, which takes longer. */
+/**
+ * The first range appears with a worker's first network. A further one needs a worker's start, which takes
+ * longer.
+ */
 const REREAD_MS = { withoutRange: 50, withRange: 1_000 };
 const ROUTE = new RegExp(`^${INTERFACE}\\d+\\t([\\dA-F]{8})\\t`, 'gm');
 /** The first two bytes of an IPv4 address, also in its IPv6 form. */

@@ -1,9 +1,10 @@
 /**
- * The name servers of jails, which follow the host's. Jails query those of the worker's start directly, without the limits of the relay. Later
- * ones are relayed. Many programs read resolv.conf only once, so the address of a server that the host has dropped then leads to the relay.
+ * The name servers of jails, which follow the host's. Jails query those of the worker's start directly,
+ * without the limits of the relay. Later ones are relayed. Many programs read resolv.conf only once, so the
+ * address of a server that the host has dropped then leads to the relay.
  *
- * Servers on loopback, such as systemd-resolved and Docker's 127.0.0.11, and servers with only an IPv6 address are always relayed, over UDP
- * and TCP. A running image keeps its search domains.
+ * Servers on loopback, such as systemd-resolved and Docker's 127.0.0.11, and servers with only an IPv6
+ * address are always relayed, over UDP and TCP. A running image keeps its search domains.
  */
 import { explain } from '../../../lib/errors.ts';
 import type { Logger } from '../../../ports/system.ts';
@@ -32,7 +33,10 @@ export class JailNames {
   #servers: NameServers = { direct: [], relayed: [], resolvConf: '' };
   /** The firewall admits only these as direct servers. */
   #admitted: readonly string[] = [];
-  /** Running jails may have any earlier resolv.conf, so after a change the relay leads to all of the host's servers. */
+  /**
+   * Running jails may have any earlier resolv.conf, so after a change the relay leads to all of the host's
+   * servers.
+   */
   #targets: readonly string[] = [];
   #appliedText = '';
   #lastText = '';

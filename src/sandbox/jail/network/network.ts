@@ -1,7 +1,8 @@
 /**
  * Networks for sandboxes, made ahead: a start takes one. Each has one sandbox and is deleted after it.
  *
- *   SN1  a sandbox's address follows from its port, so that both belong to it alone, and stay unused as long after it (process/ports.ts).
+ *   SN1  a sandbox's address follows from its port, so that both belong to it alone, and stay unused as long
+ *        after it (process/ports.ts).
  */
 import { closeSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
@@ -31,7 +32,10 @@ import { callerOf, type Caller } from './services.ts';
 
 /** A start is over by then; its sandbox needs the processor for its first requests. */
 export const REST_MS = 100;
-/** Each removal makes the kernel search its tables of connections and TCP metrics, however few networks it covers. */
+/**
+ * Each removal makes the kernel search its tables of connections and TCP metrics, however few networks it
+ * covers.
+ */
 export const GATHER_MS = 2_000;
 /** Networks that are removed by one message to the kernel, whose size is limited. */
 const REMOVED_AT_ONCE = 512;
@@ -39,7 +43,10 @@ const REMOVED_AT_ONCE = 512;
 const ATTEMPTS = 3;
 
 export interface SandboxNetwork {
-  /** A descriptor of the namespace, and its path for other processes. Both are valid until the network is released. */
+  /**
+   * A descriptor of the namespace, and its path for other processes. Both are valid until the network is
+   * released.
+   */
   readonly namespace: number;
   readonly path: string;
   /** For the program's $PORT. */
@@ -78,7 +85,10 @@ export interface SandboxNetworksOptions extends NetworkSettings {
   readonly ports: PortCursor;
   /** Where functions call each other, as the host reaches it. */
   readonly callerUrl: string | undefined;
-  /** Data planes of other hosts reach sandboxes at their ports at this address; undefined: only this host reaches them. */
+  /**
+   * Data planes of other hosts reach sandboxes at their ports at this address; undefined: only this host
+   * reaches them.
+   */
   readonly host: string | undefined;
   /** The one address of this host for that; undefined: all. */
   readonly listenHost: string | undefined;
@@ -200,7 +210,8 @@ export class SandboxNetworks {
   }
 
   /**
-   * Narrows it to a function's `egress` and `hostPorts`, before the function's code runs. Functions can still be called from there.
+   * Narrows it to a function's `egress` and `hostPorts`, before the function's code runs. Functions can still
+   * be called from there.
    * @throws BatonError `trial-failed` if the worker does not open one of the ports
    */
   async confine(network: SandboxNetwork, spec: Pick<SandboxSpec, 'egress' | 'hostPorts'>): Promise<void> {
@@ -355,7 +366,8 @@ export class SandboxNetworks {
       if (attempt < ATTEMPTS && !this.#isClosed) return this.#make(attempt + 1);
       throw new BatonError('io', `cannot set up sandbox networking: ${explain(error)}`);
     }
-    // Another worker uses this port. It stays reserved during the search, which therefore ends after one cycle.
+    // Another worker uses this port. It stays reserved during the search, which therefore ends after one
+    // cycle.
     if (namespace === undefined) return this.#make(attempt).finally(() => ports.release(port));
     if (this.#isClosed) {
       closeSync(namespace);

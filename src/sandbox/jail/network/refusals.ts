@@ -1,6 +1,7 @@
 /**
- * Hints for a function's log when the jail refuses a connection. The firewall records each refusal. Listing them costs a process, so it
- * happens only after the count of failed connections in a sandbox's network has risen.
+ * Hints for a function's log when the jail refuses a connection. The firewall records each refusal. Listing
+ * them costs a process, so it happens only after the count of failed connections in a sandbox's network has
+ * risen.
  */
 import { howToOpen, opensPort, type HostPorts } from '../../../lib/host-ports.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -8,10 +9,16 @@ import type { Hints } from '../../process/place.ts';
 import { textOf } from '../../../os/kernel-files.ts';
 
 const TICK_MS = 200;
-/** A counter is dear to read. Each sandbox has its turn once in this many ticks, or less often if there are many. */
+/**
+ * A counter is dear to read. Each sandbox has its turn once in this many ticks, or less often if there are
+ * many.
+ */
 const TICKS_PER_ROUND = 10;
 const MOST_PER_TICK = 16;
-/** Connections also fail for other reasons. Each listing without news doubles the pause up to this; the firewall keeps a refusal longer. */
+/**
+ * Connections also fail for other reasons. Each listing without news doubles the pause up to this; the
+ * firewall keeps a refusal longer.
+ */
 const MAX_PAUSE_MS = 30_000;
 /** `Tcp: RtoAlgorithm RtoMin RtoMax MaxConn ActiveOpens PassiveOpens AttemptFails …` (RFC 4022). */
 const ATTEMPT_FAILS = /^Tcp:(?: -?\d+){6} (\d+)/m;

@@ -1,6 +1,7 @@
 /**
- * Relays in the worker, for services that a translated packet cannot reach. systemd-resolved ignores senders outside 127.0.0.0/8
- * (resolved-dns-stub.c), Docker's 127.0.0.11 is only a rule for the host's own sockets (libnetwork/resolver_unix.go), and sandboxes have no IPv6.
+ * Relays in the worker, for services that a translated packet cannot reach. systemd-resolved ignores senders
+ * outside 127.0.0.0/8 (resolved-dns-stub.c), Docker's 127.0.0.11 is only a rule for the host's own sockets
+ * (libnetwork/resolver_unix.go), and sandboxes have no IPv6.
  */
 import { createSocket, type RemoteInfo } from 'node:dgram';
 import { once } from 'node:events';
@@ -126,7 +127,10 @@ function exchange(query: Buffer, { host, port }: Target, timeoutMs: number): Pro
 /** SERVFAIL, NOTIMP or REFUSED (RFC 1035, 4.1.1): the next server may know the name. */
 const isFailure = (response: Buffer): boolean => [2, 4, 5].includes((response[3] ?? 0) & 0x0f);
 
-/** The query as a response with the code SERVFAIL (RFC 1035, 4.1.1), so that the sandbox does not wait for its timeout. */
+/**
+ * The query as a response with the code SERVFAIL (RFC 1035, 4.1.1), so that the sandbox does not wait for its
+ * timeout.
+ */
 function serverFailure(query: Buffer): Buffer {
   const response = Buffer.from(query);
   response[2] = (response[2] ?? 0) | 0x80;

@@ -1,11 +1,14 @@
 /**
  * The rules of the host's packet filter for sandboxes (nft(8)).
  *
- *   NR1  a sandbox's packets are judged before any other program's rules can translate their destination. They reach the open services, the
- *        open host ports and, with egress, the outside and the host's public ports; nothing else at an address of the host, no metadata
- *        service of a cloud, no other sandbox, and no container or virtual machine of the host outside `hostNetworks`;
- *   NR2  only this host, and under `host` other hosts at the sandbox's port, can open a connection to a sandbox;
- *   NR3  a connection to a sandbox that has ended is refused at once. Other addresses of the range may belong to another program.
+ *   NR1  a sandbox's packets are judged before any other program's rules can translate their destination.
+ *        They reach the open services, the open host ports and, with egress, the outside and the host's
+ *        public ports; nothing else at an address of the host, no metadata service of a cloud, no other
+ *        sandbox, and no container or virtual machine of the host outside `hostNetworks`;
+ *   NR2  only this host, and under `host` other hosts at the sandbox's port, can open a connection to a
+ *        sandbox;
+ *   NR3  a connection to a sandbox that has ended is refused at once. Other addresses of the range may belong
+ *        to another program.
  */
 import { isIPv4 } from 'node:net';
 import { opensAnyPort, type HostPorts, type PublicPort } from '../../../lib/host-ports.ts';
@@ -20,15 +23,21 @@ import { portElements } from './port-ranges.ts';
 /** Link-local addresses, and those that Azure and Alibaba Cloud have instead. */
 const METADATA = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200'];
 /**
- * The first packet of a sandbox's connection has it, so that workers of other hosts know it from a data plane's. RFC 2474 leaves this value to
- * local use.
+ * The first packet of a sandbox's connection has it, so that workers of other hosts know it from a data
+ * plane's. RFC 2474 leaves this value to local use.
  */
 const MARK = '0x03';
 /** For the hint in the function's log. It is a rule of its own, because it fails when the set is full. */
 const RECORD = 'tcp flags syn update @refused { ip saddr . ip daddr . tcp dport }';
-/** In the kernel, so that one sandbox's queries fill neither the socket of the DNS relay nor the worker's event loop. */
+/**
+ * In the kernel, so that one sandbox's queries fill neither the socket of the DNS relay nor the worker's
+ * event loop.
+ */
 const TOO_MANY_QUERIES = `update @queries { ip saddr limit rate over ${limits.dnsPacketsPerSecond}/second burst ${limits.relayedPerSandbox} packets }`;
-/** A local network of containers or virtual machines. A bridge or veth with a default route leads to other hosts. */
+/**
+ * A local network of containers or virtual machines. A bridge or veth with a default route leads to other
+ * hosts.
+ */
 const TO_GUESTS = 'meta oifkind { "bridge", "veth" } oifname != @exits ip daddr != @host_networks';
 
 export interface RulesOptions {
@@ -47,14 +56,19 @@ export interface RulesOptions {
   readonly exits: readonly string[];
   /** Interfaces of the host that forward for sandboxes only. */
   readonly uplinks: readonly string[];
-  /** Data planes of other hosts connect to the sandboxes' ports at this host: at this address, or at any for 0.0.0.0. */
+  /**
+   * Data planes of other hosts connect to the sandboxes' ports at this host: at this address, or at any for
+   * 0.0.0.0.
+   */
   readonly listenHost: string | undefined;
 }
 
 /**
- * The worker's table. An `owner` keeps it when others flush all rules, and it ends with that process. A program that listens on 127.0.0.1
- * alone is reached too: the last step on the way in writes that destination, and the first on the way out writes the sandbox's source back.
- * Connection tracking sees neither. Interfaces of other programs are usually in group 0, and the first rule of a chain lets their packets pass.
+ * The worker's table. An `owner` keeps it when others flush all rules, and it ends with that process. A
+ * program that listens on 127.0.0.1 alone is reached too: the last step on the way in writes that
+ * destination, and the first on the way out writes the sandbox's source back. Connection tracking sees
+ * neither. Interfaces of other programs are usually in group 0, and the first rule of a chain lets their
+ * packets pass.
  */
 export function rulesOf(options: RulesOptions): string {
   return `table inet ${options.table} {
@@ -178,8 +192,9 @@ function fromSandboxes(options: RulesOptions): string {
 }
 
 /**
- * An open port leads to its IPv4 socket, or else to the relay for its IPv6 listener. The service sees 127.0.0.1 as the sender, which the
- * default pg_hba.conf and the protected mode of Redis require. Without open ports, the kernel needs no `socket` expression.
+ * An open port leads to its IPv4 socket, or else to the relay for its IPv6 listener. The service sees
+ * 127.0.0.1 as the sender, which the default pg_hba.conf and the protected mode of Redis require. Without
+ * open ports, the kernel needs no `socket` expression.
  */
 function toLocalhost({ open, shut, addresses, hostPorts }: RulesOptions): string {
   if (!opensAnyPort(hostPorts)) return 'chain to_localhost { }';

@@ -13,9 +13,9 @@ export const ROUTES = 'ip -4 route show table all';
 export const DEFAULT_ROUTES: string = `ip -4 route show table all exact 0/0 | grep -o ' dev [^ ]*' | cut -c6- | sort -u`;
 
 /**
- * Loads the worker's table. Its owner reads from a pipe that the keeper holds open. When the keeper has ended, in whatever way, the
- * interfaces of its sandboxes are deleted, and their forwarding is taken back; only then do the rules end with their owner.
- * `nft -i` writes a history file to $HOME.
+ * Loads the worker's table. Its owner reads from a pipe that the keeper holds open. When the keeper has
+ * ended, in whatever way, the interfaces of its sandboxes are deleted, and their forwarding is taken back;
+ * only then do the rules end with their owner. `nft -i` writes a history file to $HOME.
  */
 export function loadRules(table: string, groups: readonly number[], rules: string): string {
   const folder = FOLDER;
@@ -38,10 +38,15 @@ ${rules}END
 }`;
 }
 
-/** Only the table's owner can change it. The change takes effect a moment later. @param commands one line for nft, quoted for the shell */
+/**
+ * Only the table's owner can change it. The change takes effect a moment later.
+ * @param commands one line for nft, quoted for the shell
+ */
 export function changeRules(commands: string): string {
   return `printf '%s\\n' ${commands} >&8`;
 }
 
-/** For the keeper's end: it waits for all that, because a service manager kills what is left after the worker. */
+/**
+ * For the keeper's end: it waits for all that, because a service manager kills what is left after the worker.
+ */
 export const UNLOAD_RULES = 'exec 8>&-; wait';

@@ -1,4 +1,7 @@
-/** The services that sandboxes reach wherever they are: the data planes' caller address, and the host's name servers. */
+/**
+ * The services that sandboxes reach wherever they are: the data planes' caller address, and the host's name
+ * servers.
+ */
 import { lookup } from 'node:dns/promises';
 import { isIP, isIPv4 } from 'node:net';
 
@@ -26,7 +29,8 @@ export interface NameServers {
 }
 
 /**
- * Servers on the host's loopback are relayed. Sandboxes have no IPv6, so other IPv6 servers are relayed too if there is no IPv4 one.
+ * Servers on the host's loopback are relayed. Sandboxes have no IPv6, so other IPv6 servers are relayed too
+ * if there is no IPv4 one.
  * @param mayBeDirect false: all servers are relayed
  * @param resolvConf the host's. Without a name server in it, one on the host itself is meant (resolv.conf(5))
  */
@@ -49,7 +53,9 @@ export interface Caller {
   readonly services: readonly OpenService[];
   /** As code in a sandbox reaches it. */
   readonly url: string;
-  /** For /etc/hosts in a sandbox without egress, which has no name servers; empty if the URL has an address. */
+  /**
+   * For /etc/hosts in a sandbox without egress, which has no name servers; empty if the URL has an address.
+   */
   readonly hosts: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Tries a sandbox's network on this host, behind the host's own firewalls. Its peers are stand-ins, so no packet leaves the host: a name
- * server and a service on loopback, and another host in a network namespace.
+ * Tries a sandbox's network on this host, behind the host's own firewalls. Its peers are stand-ins, so no
+ * packet leaves the host: a name server and a service on loopback, and another host in a network namespace.
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -41,7 +41,10 @@ const attempts = [resolver.resolve4('baton.test'), read(other, ${OTHER_PORT}), r
 Promise.all(attempts.map((attempt) => Promise.race([attempt.then(() => null, (error) => error.code), late])))
   .then((results) => process.stdout.write(JSON.stringify(results), () => process.exit()));`;
 
-/** Nothing of it is left. @param hasFirewall another firewall may end packets, so it matters by which interface they leave */
+/**
+ * Nothing of it is left.
+ * @param hasFirewall another firewall may end packets, so it matters by which interface they leave
+ */
 export async function tryNetwork(sandboxNetwork: string, hasFirewall: boolean): Promise<readonly Tried[]> {
   const cleanUps: (() => unknown)[] = [];
   try {

@@ -1,4 +1,7 @@
-/** Follows the host's other firewalls while a worker runs: Docker may start later, and the operator may add the missing rules. */
+/**
+ * Follows the host's other firewalls while a worker runs: Docker may start later, and the operator may add
+ * the missing rules.
+ */
 import { backgroundClock, systemClock } from '../../../os/clock.ts';
 import { explain, type BatonError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../ports/system.ts';
@@ -8,7 +11,10 @@ import { examineNetwork, networkFault, type HostOptions } from '../checks/host.t
 const EVERY_MS = 15_000;
 /** A trial may also have failed because the host was overloaded. */
 const RETRY_MS = 300_000;
-/** fail2ban changes its rules with every ban. So after a few trials in a row, a network that works is tried only once a minute. */
+/**
+ * fail2ban changes its rules with every ban. So after a few trials in a row, a network that works is tried
+ * only once a minute.
+ */
 const TRIALS = { burst: 4, everyMs: 60_000 };
 
 export class NetworkWatch {

@@ -1,9 +1,10 @@
 /**
- * Replaces the values of secrets in a sandbox's output. This is best effort: it finds a value and each of its lines as text, and the value
- * as JSON, in a URL, and in base64 and hexadecimal. The time is linear in the length of the output, however many secrets there are.
+ * Replaces the values of secrets in a sandbox's output. This is best effort: it finds a value and each of its
+ * lines as text, and the value as JSON, in a URL, and in base64 and hexadecimal. The time is linear in the
+ * length of the output, however many secrets there are.
  *
- * A value needs 4 bytes, and one of its lines 8 characters. Common words such as `true` and `production` are not masked, nor is a short
- * number inside a longer one.
+ * A value needs 4 bytes, and one of its lines 8 characters. Common words such as `true` and `production` are
+ * not masked, nor is a short number inside a longer one.
  */
 import { isCommonWord } from '../../../core/model/functions/secret-words.ts';
 import type { SecretValue } from '../../../core/model/functions/secret.ts';
@@ -12,7 +13,10 @@ import { limits } from '../../../lib/limits.ts';
 const MASK = '***';
 /** Shorter lines of a value, such as `}`, also occur in ordinary output. */
 const MIN_LINE_CHARS = 8;
-/** A long value is found piece by piece, because output may hold only a part of it: long lines are split, and messages truncated. */
+/**
+ * A long value is found piece by piece, because output may hold only a part of it: long lines are split, and
+ * messages truncated.
+ */
 const PIECE_CHARS = 32;
 
 export type Mask = (text: string) => string;

@@ -1,6 +1,6 @@
 /**
- * Puts the worker's Node first on a sandbox's PATH, since packages are installed for the version that the worker reports. A directory of
- * links does that, because Node's own directory may also have another Python.
+ * Puts the worker's Node first on a sandbox's PATH, since packages are installed for the version that the
+ * worker reports. A directory of links does that, because Node's own directory may also have another Python.
  */
 import { chmodSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';

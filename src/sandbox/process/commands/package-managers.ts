@@ -1,4 +1,7 @@
-/** Gives a Node project's commands stand-ins for its package manager, so that its scripts run as they do at home (ADR 98). */
+/**
+ * Gives a Node project's commands stand-ins for its package manager, so that its scripts run as they do at
+ * home (ADR 98).
+ */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +28,10 @@ done
 unset IFS
 `;
 
-/** Only `--force` makes npm run a script although `devEngines` names another manager or version. Its warning is noise here. */
+/**
+ * Only `--force` makes npm run a script although `devEngines` names another manager or version. Its warning
+ * is noise here.
+ */
 const NPM = `${FIND_ORIGINAL}
 baton_check() {
   grep -qs -- '"devEngines"' "$1/package.json" || return 0
@@ -62,7 +68,10 @@ export function writeStandIns(directory: string, runner: string): void {
   }
 }
 
-/** The directory of the stand-ins. Undefined: the function is no Node project, and could mistake them for the real programs. */
+/**
+ * The directory of the stand-ins. Undefined: the function is no Node project, and could mistake them for the
+ * real programs.
+ */
 export function standInsFor({ spec, artifactDir }: StartRequest, places: Places): PlacePath | undefined {
   const isOfNode =
     NAMES_MANAGER.test(spec.command.join(' ')) ||

@@ -52,7 +52,8 @@ export function moduleOf(request: StartRequest, places: Places, listen: StartMod
 }
 
 /**
- * A new process for a JavaScript function. If that has its own Node, its child processes find it first on the PATH.
+ * A new process for a JavaScript function. If that has its own Node, its child processes find it first on the
+ * PATH.
  * @throws BatonError `trial-failed` if that Node cannot run
  */
 export function freshShimOf(request: StartRequest, places: Places): Omit<OwnStart, 'furnish'> {

@@ -1,4 +1,7 @@
-/** What keeps a program's file from being run, for the person who deployed it: the system only says that there is no such file. */
+/**
+ * What keeps a program's file from being run, for the person who deployed it: the system only says that there
+ * is no such file.
+ */
 import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { findInArtifact } from '../../layers.ts';
@@ -86,7 +89,10 @@ const MACHINES: Readonly<Record<number, NodeJS.Architecture>> = {
   0xf3: 'riscv64',
 };
 
-/** Added to the reason of a program that has ended at once. Some systems run such files all the same, with an emulator. */
+/**
+ * Added to the reason of a program that has ended at once. Some systems run such files all the same, with an
+ * emulator.
+ */
 export function foreignBuild({ command: [name = ''], directory, path }: ProgramFile): string {
   const file = locate(name, directory, path);
   const head = file === undefined ? '' : headOf(file);

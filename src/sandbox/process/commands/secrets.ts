@@ -28,8 +28,9 @@ export interface SecretsOwner {
 const LIBPQ_FILE = /(?:^PG(?:PASSFILE|SSLKEY)|\b(?:passfile|sslkey)) *= *'?\/run\/secrets\/(\w+)/g;
 
 /**
- * libpq ignores its password file and its key if other users can read them (https://www.postgresql.org/docs/current/libpq-pgpass.html). An
- * ACL does not help: the mode shows its mask as the rights of the group (acl(5)).
+ * libpq ignores its password file and its key if other users can read them
+ * (https://www.postgresql.org/docs/current/libpq-pgpass.html). An ACL does not help: the mode shows its mask
+ * as the rights of the group (acl(5)).
  * @param variables with those of the secrets
  */
 function filesOfLibpq(variables: StartRequest['spec']['env']): ReadonlySet<string | undefined> {
@@ -38,8 +39,9 @@ function filesOfLibpq(variables: StartRequest['spec']['env']): ReadonlySet<strin
 }
 
 /**
- * A file belongs to the sandbox's user, and has the mode 0400. If that user may change, it stays the worker's and all users can read it:
- * ssh checks the mode only of a user's own files. A parent directory must keep out the users of the host.
+ * A file belongs to the sandbox's user, and has the mode 0400. If that user may change, it stays the worker's
+ * and all users can read it: ssh checks the mode only of a user's own files. A parent directory must keep out
+ * the users of the host.
  * @param owner undefined: the worker's user
  * @returns false: the sandbox has no secret files, and no directory was created
  */

@@ -1,4 +1,7 @@
-/** The command of a task, with the variables of its function, and with the function's own programs first on the PATH. */
+/**
+ * The command of a task, with the variables of its function, and with the function's own programs first on
+ * the PATH.
+ */
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import type { Task } from '../../../core/model/task.ts';

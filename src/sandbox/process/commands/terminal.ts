@@ -1,4 +1,7 @@
-/** A pseudo-terminal for a run (pts(4)). Node cannot open one. The numbers of the requests are Linux's, and the same on x64 and arm64. */
+/**
+ * A pseudo-terminal for a run (pts(4)). Node cannot open one. The numbers of the requests are Linux's, and
+ * the same on x64 and arm64.
+ */
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
@@ -30,7 +33,9 @@ function setSize(fd: number, { rows, columns }: TerminalSize): void {
   libc().ioctl(fd, TIOCSWINSZ, Uint16Array.of(rows, columns, 0, 0));
 }
 
-/** For the terminal that a process of a jail has as its input. It does nothing if that has ended, or has none. */
+/**
+ * For the terminal that a process of a jail has as its input. It does nothing if that has ended, or has none.
+ */
 export function resizeInputOf(pid: number, size: TerminalSize): void {
   try {
     const fd = openSync(`/proc/${pid}/fd/0`, O_RDONLY | O_NOCTTY | O_NONBLOCK);
@@ -48,7 +53,10 @@ export class Terminal {
   /** Ends when the last process has closed the terminal. */
   readonly output: Readable;
   size: TerminalSize;
-  /** For a process that uses this terminal, but not as its controlling one: the kernel then sends it no signal for a key. */
+  /**
+   * For a process that uses this terminal, but not as its controlling one: the kernel then sends it no signal
+   * for a key.
+   */
   onSignalKey: ((signal: NodeJS.Signals) => void) | undefined;
   readonly #master: number;
   #hasSlave = true;

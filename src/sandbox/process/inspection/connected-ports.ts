@@ -1,10 +1,16 @@
 /** The ports that have connections, from Linux' /proc; elsewhere none. */
 import { readFile } from 'node:fs/promises';
 
-/** `half-closed`: all callers have left, but the program has not closed its side, and may still work on a request. */
+/**
+ * `half-closed`: all callers have left, but the program has not closed its side, and may still work on a
+ * request.
+ */
 export type PortUse = 'connected' | 'half-closed';
 
-/** `sl local_address rem_address st …`, in hexadecimal; 01 is ESTABLISHED, also before the program has accepted it, and 08 is CLOSE_WAIT. */
+/**
+ * `sl local_address rem_address st …`, in hexadecimal; 01 is ESTABLISHED, also before the program has
+ * accepted it, and 08 is CLOSE_WAIT.
+ */
 const OPEN = /^ *\d+: [\dA-F]+:([\dA-F]{4}) [\dA-F]+:[\dA-F]{4} (01|08) /gm;
 
 /** @param proc `/proc`, or a process' folder in it: the network that it sees */

@@ -80,7 +80,10 @@ function statFieldsOf(pid: number): string[] {
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
-/** The CPU time of these processes, and of the children that they have waited for. 0 on a system without /proc. */
+/**
+ * The CPU time of these processes, and of the children that they have waited for. 0 on a system without
+ * /proc.
+ */
 export function cpuMsOf(pids: readonly number[]): number {
   const ticks = pids.flatMap((pid) => statFieldsOf(pid).slice(11, 15));
   return MS_PER_TICK * ticks.reduce((sum, field) => sum + Number(field), 0);

@@ -39,7 +39,8 @@ export function treesAt(pids: readonly number[], signal: NodeJS.Signals): TreePr
 }
 
 /**
- * The processes without a parent in the table, whose last column is the name. It shows no handlers, so each process is taken to have one.
+ * The processes without a parent in the table, whose last column is the name. It shows no handlers, so each
+ * process is taken to have one.
  * @param group only the rows with this PGID count
  */
 export function treesIn(table: string, group?: number): TreeProcess[] {

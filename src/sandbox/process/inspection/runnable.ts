@@ -1,4 +1,7 @@
-/** Whether a tree of processes is working or only waiting, from /proc (proc_pid_stat(5), proc_tid_children(5)). */
+/**
+ * Whether a tree of processes is working or only waiting, from /proc (proc_pid_stat(5),
+ * proc_tid_children(5)).
+ */
 import { existsSync, readdirSync } from 'node:fs';
 import { textOf } from '../../../os/kernel-files.ts';
 
@@ -7,8 +10,8 @@ const MAX_THREADS = 256;
 const CAN_SAMPLE = existsSync(`/proc/${process.pid}/task/${process.pid}/children`);
 
 /**
- * Whether a thread of the process or of its descendants runs, waits for a core, or waits for the disk or a kernel lock. Also true where
- * that is unknown.
+ * Whether a thread of the process or of its descendants runs, waits for a core, or waits for the disk or a
+ * kernel lock. Also true where that is unknown.
  */
 export function isRunnable(pid: number | undefined): boolean {
   if (!CAN_SAMPLE || pid === undefined) return true;
@@ -20,7 +23,10 @@ export function isRunnable(pid: number | undefined): boolean {
   return false;
 }
 
-/** Counts the threads that use a core or wait for one, up to `most`. @param threads their directories in /proc */
+/**
+ * Counts the threads that use a core or wait for one, up to `most`.
+ * @param threads their directories in /proc
+ */
 export function countComputing(threads: Iterable<string>, most: number): number {
   let count = 0;
   let seen = 0;
@@ -31,7 +37,10 @@ export function countComputing(threads: Iterable<string>, most: number): number 
   return count;
 }
 
-/** The directories in /proc of the threads of a process and of its descendants. None on a system without /proc. */
+/**
+ * The directories in /proc of the threads of a process and of its descendants. None on a system without
+ * /proc.
+ */
 export function* threadsBelow(pid: number): Generator<string> {
   const processes = [String(pid)];
   let threads = 0;

@@ -27,7 +27,9 @@ const OF_DATABASE = /-(?:wal|shm|journal)$/;
  * may keep one beside its code, and many programs keep theirs in those two directories.
  */
 const ONLY_DATABASES = /(?:^|\/)(?:dist|build|staticfiles|logs?|\.output|\.local|\.config)(?:\/|$)/;
-/** These are lost too, but are no data: the output of tools, the companions of other files, caches and drafts. */
+/**
+ * These are lost too, but are no data: the output of tools, the companions of other files, caches and drafts.
+ */
 const NOT_DATA: readonly RegExp[] = [
   /(?:^|\/)(?:site-packages|\.local\/share\/pnpm|\.(?:venv|nuxt|svelte-kit|pm2|yarn))(?:\/|$)/,
   /\.(?:[cm]?js|html|css|map|py|conf|out|tsbuildinfo|log\.\d+)$|-lock\.\w+$/,
@@ -83,7 +85,8 @@ export class WrittenFiles {
   }
 
   /**
-   * The data files. Undefined: no file was created, removed or resized since the last call, which is much cheaper to find out.
+   * The data files. Undefined: no file was created, removed or resized since the last call, which is much
+   * cheaper to find out.
    * @param isThorough lists them in any case, with the databases of a clone's template
    */
   changedData(isThorough = false): readonly WrittenFile[] | undefined {
@@ -120,7 +123,10 @@ export class WrittenFiles {
     if (this.discarded.length > 0) this.#lastData = this.#dataFiles();
   }
 
-  /** Undefined: it is no SQLite database. One has no header until its first table, so its name is then a guess. */
+  /**
+   * Undefined: it is no SQLite database. One has no header until its first table, so its name is then a
+   * guess.
+   */
   #useOf({ path, handle, size }: Entry): DatabaseUse | undefined {
     if (size === 0) return /\.(?:db|sqlite3?)$/.test(path) ? 'unknown' : undefined;
     if (size === undefined || !hasSqliteHeader(handle)) return undefined;
@@ -162,7 +168,10 @@ function isDisposable(directory: string): boolean {
   return MARKERS.some((name) => lstatSync(join(directory, name), { throwIfNoEntry: false }) !== undefined);
 }
 
-/** The sandbox may be running, and could put a link in a directory's place. So each step starts from a descriptor, and follows no link. */
+/**
+ * The sandbox may be running, and could put a link in a directory's place. So each step starts from a
+ * descriptor, and follows no link.
+ */
 function* entriesBelow(upper: string): Generator<Entry> {
   const directories: { readonly path: string; readonly descriptor: number }[] = [];
   const enter = (path: string, handle: string): void =>

@@ -1,8 +1,11 @@
 /**
- * Node's compile cache for each revision of a JavaScript function, in the worker's memory (docs/internals/adr/0075-compile-caches.md).
+ * Node's compile cache for each revision of a JavaScript function, in the worker's memory
+ * (docs/internals/adr/0075-compile-caches.md).
  *
- *   NC1  a cache is taken before its sandbox gets a request, and passed only to sandboxes of the same revision;
- *   NC2  the function may have written anything in its place, so the worker only copies a bounded number of bytes.
+ *   NC1  a cache is taken before its sandbox gets a request, and passed only to sandboxes of the same
+ *        revision;
+ *   NC2  the function may have written anything in its place, so the worker only copies a bounded number of
+ *        bytes.
  */
 import {
   closeSync,

@@ -1,4 +1,7 @@
-/** V8's compiled code for the runtime of JavaScript sandboxes. A process without users' code writes it, so no function can put code into another. */
+/**
+ * V8's compiled code for the runtime of JavaScript sandboxes. A process without users' code writes it, so no
+ * function can put code into another.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +12,9 @@ import { channelOf, Shim } from './shim-channel.ts';
 import { SHIM, shimArgv } from './stem-cells.ts';
 
 const TIMEOUT_MS = 30_000;
-/** Relative to the sample's directory, whose path may be too long for a socket. So the sample calls itself. */
+/**
+ * Relative to the sample's directory, whose path may be too long for a socket. So the sample calls itself.
+ */
 const SOCKET = 'http';
 const MODULE = 'sample.mjs';
 const REQUESTS =
@@ -28,7 +33,8 @@ export function afterResume() {
 }`;
 
 /**
- * V8 compiles a function at its first call, so the process first warms up, and starts, serves and drains a sample handler.
+ * V8 compiles a function at its first call, so the process first warms up, and starts, serves and drains a
+ * sample handler.
  * @returns false: the file is not usable, and sandboxes compile the runtime
  */
 export async function writeShimCode(path: string): Promise<boolean> {

@@ -102,8 +102,8 @@ export class StemCells {
   }
 
   /**
-   * Called when a start is over. A boot takes a whole core for a while, which the new sandbox needs for its first requests: cells that
-   * the present rate does not need boot after REST_MS without a start.
+   * Called when a start is over. A boot takes a whole core for a while, which the new sandbox needs for its
+   * first requests: cells that the present rate does not need boot after REST_MS without a start.
    */
   refill(): void {
     this.#growTo(this.#demand.needed(this.#options.clock.now()));

@@ -1,4 +1,7 @@
-/** A cgroup below this process' own, so that the limits of its service hold for sandboxes too: in v2's tree, or in v1's `pids`. */
+/**
+ * A cgroup below this process' own, so that the limits of its service hold for sandboxes too: in v2's tree,
+ * or in v1's `pids`.
+ */
 import {
   closeSync,
   existsSync,

@@ -1,6 +1,7 @@
 /**
- * Fits the heaps of Java and Node into a jail. Without its cgroup they size them from the host, and are killed for their garbage. With it,
- * Java takes a quarter of the limit and Node a half, which is too little for a sandbox that has a single server.
+ * Fits the heaps of Java and Node into a jail. Without its cgroup they size them from the host, and are
+ * killed for their garbage. With it, Java takes a quarter of the limit and Node a half, which is too little
+ * for a sandbox that has a single server.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,14 +13,18 @@ import type { Command } from '../place.ts';
 type Code = Pick<StartRequest, 'spec' | 'artifactDir'>;
 
 /**
- * `sized`: baton sets the heap's size. `own`: it would, but the program has settings that this would replace or override.
- * `none`: an image runs as under a container engine, and a handler's process boots before its limit is known.
+ * `sized`: baton sets the heap's size. `own`: it would, but the program has settings that this would replace
+ * or override. `none`: an image runs as under a container engine, and a handler's process boots before its
+ * limit is known.
  */
 export type Heap = 'sized' | 'own' | 'none';
 
 /** Of the memory limit. The rest is for code, stacks and buffers. */
 const HEAP_SHARE = { java: 0.75, node: 0.85 } as const;
-/** With less memory, Java chooses its serial collector, which keeps a third of the heap from long-lived objects. */
+/**
+ * With less memory, Java chooses its serial collector, which keeps a third of the heap from long-lived
+ * objects.
+ */
 const JAVA_SERVER_MIB = 1_792;
 
 export function heapOf({ spec: { runtime, command }, artifactDir }: Code): Heap {
@@ -34,8 +39,9 @@ export function seesLimit(code: Code): boolean {
 }
 
 /**
- * The last of two equal options counts, so those of the function's variables and command take precedence. A function that sets a variable
- * to the empty string gets none, because Java reports even an empty one on stderr.
+ * The last of two equal options counts, so those of the function's variables and command take precedence. A
+ * function that sets a variable to the empty string gets none, because Java reports even an empty one on
+ * stderr.
  */
 export function withHeapSizes(command: Command, code: Code): Command {
   if (heapOf(code) !== 'sized') return command;

@@ -1,4 +1,7 @@
-/** The memory that is left for this process and its children (proc_meminfo(5)). Node's `availableMemory` counts a cgroup's file cache as used. */
+/**
+ * The memory that is left for this process and its children (proc_meminfo(5)). Node's `availableMemory`
+ * counts a cgroup's file cache as used.
+ */
 import type { HostMemory } from '../../../core/worker/types.ts';
 import { textOf } from '../../../os/kernel-files.ts';
 import { memoryLimits, memoryThrottles } from '../../../os/memory-limits.ts';
@@ -6,7 +9,10 @@ import { memoryLimits, memoryThrottles } from '../../../os/memory-limits.ts';
 const KIB_PER_MIB = 1_024;
 const MIB = 1_048_576;
 
-/** ZFS has its own cache of files, which shrinks to `c_min` on demand. `MemAvailable` omits it (https://github.com/openzfs/zfs/issues/10255). */
+/**
+ * ZFS has its own cache of files, which shrinks to `c_min` on demand. `MemAvailable` omits it
+ * (https://github.com/openzfs/zfs/issues/10255).
+ */
 function zfsCacheMiB(read: (file: string) => string): number {
   const statistics = read('/proc/spl/kstat/zfs/arcstats');
   const bytes = Number(/^size +\d+ +(\d+)$/m.exec(statistics)?.[1] ?? 0);

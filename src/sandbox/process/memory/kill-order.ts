@@ -1,4 +1,7 @@
-/** Sets the scores by which the kernel chooses a jail to kill on a full host. core/worker/kill-score.ts has the rules. */
+/**
+ * Sets the scores by which the kernel chooses a jail to kill on a full host. core/worker/kill-score.ts has
+ * the rules.
+ */
 import { unmeasuredMiB } from '../../../core/model/functions/memory.ts';
 import { KILLED_FIRST, shielded } from '../../../core/worker/kill-score.ts';
 import type { StartRequest } from '../../../ports/sandbox-driver.ts';

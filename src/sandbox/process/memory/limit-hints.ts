@@ -1,4 +1,7 @@
-/** Notices that a sandbox has met a limit of its memory or its files, and names the remedy in its log, once for each limit. */
+/**
+ * Notices that a sandbox has met a limit of its memory or its files, and names the remedy in its log, once
+ * for each limit.
+ */
 import type { SandboxSpec } from '../../../core/model/function.ts';
 import { memoryLimitOf, scratchMiBOf } from '../../../core/model/functions/memory.ts';
 import { heapFlags, type Heap } from './heap-sizes.ts';

@@ -1,4 +1,7 @@
-/** The files that one jail has mapped while it is busy. The kernel counts them as a cache, but each request may read them again. */
+/**
+ * The files that one jail has mapped while it is busy. The kernel counts them as a cache, but each request
+ * may read them again.
+ */
 
 /** Between two looks. The timers of an idle server use less. */
 const BUSY_CPU_MS = 3;

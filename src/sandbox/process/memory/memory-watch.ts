@@ -1,4 +1,7 @@
-/** Measures the memory of sandboxes and of their host, and ends sandboxes that use more than their limit. It reads their CPU time too. */
+/**
+ * Measures the memory of sandboxes and of their host, and ends sandboxes that use more than their limit. It
+ * reads their CPU time too.
+ */
 import { MEMORY_LIMIT_MIB } from '../../../core/model/function.ts';
 import { roomOf } from '../../../core/worker/host-room.ts';
 import type { HostMemory } from '../../../core/worker/types.ts';
@@ -23,7 +26,10 @@ export interface Watched {
   readonly limitMiB: number;
   /** The kernel's count of its MiB. Undefined: its processes are searched among all of the host. */
   readonly count: (() => number) | undefined;
-  /** Its first process has loaded the function, so the size of that process is a good estimate. A program's may be a shell. */
+  /**
+   * Its first process has loaded the function, so the size of that process is a good estimate. A program's
+   * may be a shell.
+   */
   readonly isHandler?: boolean;
   readonly onOver: (usedMiB: number) => void;
   readonly onMeasured: (usedMiB: number) => void;
@@ -66,7 +72,10 @@ export class MemoryWatch {
     return () => void this.#watched.delete(watched);
   }
 
-  /** Its present use if the kernel counts it. Otherwise that of the last look, or of a handler's process before the first one. */
+  /**
+   * Its present use if the kernel counts it. Otherwise that of the last look, or of a handler's process
+   * before the first one.
+   */
   measure(watched: Watched): number | undefined {
     const { pid, count, limitMiB, isHandler } = watched;
     if (!this.#watched.has(watched)) return undefined;
@@ -76,7 +85,10 @@ export class MemoryWatch {
     return this.#watched.get(watched);
   }
 
-  /** The host's free memory beyond the reserve, read anew unless there is plenty. Undefined: it cannot be measured. */
+  /**
+   * The host's free memory beyond the reserve, read anew unless there is plenty. Undefined: it cannot be
+   * measured.
+   */
   refresh(): number | undefined {
     if ((this.#freeMiB ?? Infinity) < AMPLE_MIB) this.readHost();
     return this.#freeMiB;

@@ -1,4 +1,7 @@
-/** Kills the largest sandbox without a jail before the worker's cgroup is full. Jails have a limit in the kernel for this (jail/cgroups.ts). */
+/**
+ * Kills the largest sandbox without a jail before the worker's cgroup is full. Jails have a limit in the
+ * kernel for this (jail/cgroups.ts).
+ */
 import { totalmem } from 'node:os';
 import { systemClock } from '../../../os/clock.ts';
 import { memoryKill, type DescribedExit } from '../../../core/model/messages/exit.ts';

@@ -1,4 +1,7 @@
-/** Divides a host's memory between a worker's sandboxes and all other processes (docs/operate/hosts.md#sizing). */
+/**
+ * Divides a host's memory between a worker's sandboxes and all other processes
+ * (docs/operate/hosts.md#sizing).
+ */
 import { totalmem } from 'node:os';
 import { BatonError } from '../../../lib/errors.ts';
 import { NEIGHBORS_VARIABLE, SMALL_HOST_MIB } from '../../../lib/host-memory.ts';

@@ -1,10 +1,13 @@
 /**
- * The revisions whose later starts on this worker skip the check of first-response.ts. A `prompt` program responded as soon as its port was
- * open, as Go and Node servers do, and the check would add a tenth to its start. A `fragile` one stopped serving when it had read the check.
+ * The revisions whose later starts on this worker skip the check of first-response.ts. A `prompt` program
+ * responded as soon as its port was open, as Go and Node servers do, and the check would add a tenth to its
+ * start. A `fragile` one stopped serving when it had read the check.
  */
 import type { StartRequest } from '../../../ports/sandbox-driver.ts';
 
-/** From the last time that the port was seen closed. A pre-fork server needs longer to import an application. */
+/**
+ * From the last time that the port was seen closed. A pre-fork server needs longer to import an application.
+ */
 const PROMPT_MS = 50;
 /** A forgotten revision is checked once more. */
 const MAX_REVISIONS = 10_000;

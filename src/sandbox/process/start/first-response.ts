@@ -1,9 +1,11 @@
 /**
- * Waits for the first response of a program that listens. A pre-fork server opens its port before its workers load the application, so an
- * open port proves nothing. The check is that of data planes, `OPTIONS *`, which reaches no route.
+ * Waits for the first response of a program that listens. A pre-fork server opens its port before its workers
+ * load the application, so an open port proves nothing. The check is that of data planes, `OPTIONS *`, which
+ * reaches no route.
  *
- * A program need not respond to it in HTTP. Any bytes pass, such as the settings of a gRPC server. So does a program that closes the
- * connection each time, or reads the check and ignores it. A server that is still loading does neither: the check stays unread.
+ * A program need not respond to it in HTTP. Any bytes pass, such as the settings of a gRPC server. So does a
+ * program that closes the connection each time, or reads the check and ignores it. A server that is still
+ * loading does neither: the check stays unread.
  */
 import { createConnection, type Socket } from 'node:net';
 import { BatonError } from '../../../lib/errors.ts';
@@ -24,7 +26,10 @@ const TLS_REFUSAL = /^\x15\x03|HTTP request (?:to an HTTPS server|was sent to HT
 const HANDSHAKE_MS = 1_000;
 const INSPECT_EVERY_MS = 500;
 const RETRY_MS = 20;
-/** A trial waits this long after the program has read the check: it may load its application at the first request. */
+/**
+ * A trial waits this long after the program has read the check: it may load its application at the first
+ * request.
+ */
 const TRIAL_SILENCE_MS = 5_000;
 /** A server that exits closes the connection too, but only once. */
 const CLOSES_IN_A_ROW = 3;
@@ -35,8 +40,8 @@ const PROMPT_RESET_MS = 200;
 /** For the rest of a response. Closing earlier would cause a write error in the program. */
 const LINGER_MS = 1_000;
 /**
- * A leader waits 30 s, plus the function's own timeout, from a trial's last report. The reports end before the timeout,
- * because the leader repeats a failed trial that has much time left.
+ * A leader waits 30 s, plus the function's own timeout, from a trial's last report. The reports end before
+ * the timeout, because the leader repeats a failed trial that has much time left.
  */
 const REPORT_EVERY_MS = 5_000;
 const UNREPORTED_MS = 20_000;
@@ -46,11 +51,17 @@ export interface ListeningProgram {
   readonly place: Enclosure | undefined;
   /** The function's or else the worker's start timeout, and the time from which it counts. */
   timeout?: { readonly beganMs: number; readonly limitMs: number };
-  /** It has closed the usual check without a response, and not reacted since. If its start fails now, the check may be the cause. */
+  /**
+   * It has closed the usual check without a response, and not reacted since. If its start fails now, the
+   * check may be the cause.
+   */
   hasDroppedCheck?: boolean;
 }
 
-/** `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. `tls`: rejected for lack of TLS. */
+/**
+ * `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. `tls`: rejected for lack of
+ * TLS.
+ */
 type Outcome = 'responded' | 'tls' | 'ignored' | 'closed' | 'reset' | 'lost' | 'queued';
 
 interface Target {
@@ -68,7 +79,8 @@ interface Wait extends Target {
 
 /**
  * Also resolves when the sandbox ends.
- * @throws BatonError `trial-failed` at the timeout, if the check has stopped its server, and in a trial if the program requires TLS
+ * @throws BatonError `trial-failed` at the timeout, if the check has stopped its server, and in a trial if
+ *   the program requires TLS
  */
 export async function untilResponding(
   program: ListeningProgram,

@@ -1,6 +1,7 @@
 /**
- * A start of unknown size on a nearly full host. No sandbox in use has stopped for it, so it may fill the host faster than the leader
- * can react. It is frozen while the host is in its reserve, until idle sandboxes have exited (core/leader/capacity/full-host.ts).
+ * A start of unknown size on a nearly full host. No sandbox in use has stopped for it, so it may fill the
+ * host faster than the leader can react. It is frozen while the host is in its reserve, until idle sandboxes
+ * have exited (core/leader/capacity/full-host.ts).
  */
 import type { Clock } from '../../../ports/system.ts';
 
@@ -9,7 +10,10 @@ const MIB_PER_MS = 4;
 const CHECK_MS = { shortest: 5, frozen: 50 } as const;
 /** A smaller start is not the cause of the lack. */
 const LEAST_MIB = 32;
-/** In all. It counts towards the start's timeout. If nothing has given way by then, the start takes its chance. */
+/**
+ * In all. It counts towards the start's timeout. If nothing has given way by then, the start takes its
+ * chance.
+ */
 const LONGEST_FREEZE_MS = 2_000;
 
 export interface GrowingStart {

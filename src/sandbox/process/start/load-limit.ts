@@ -1,4 +1,7 @@
-/** How long a program may load behind its open port. One whose workers crash and are restarted is not loading, and gets less time. */
+/**
+ * How long a program may load behind its open port. One whose workers crash and are restarted is not loading,
+ * and gets less time.
+ */
 import { limits } from '../../../lib/limits.ts';
 import { childrenOf } from '../inspection/proc.ts';
 

@@ -12,14 +12,19 @@ import { isPortClosed, watchdogUpstream } from './watchdog.ts';
 
 /** The interval between two checks, as a share of the time that the start has taken so far. */
 const POLL_SHARE = 1 / 25;
-/** Each check wakes the worker. At one per millisecond, they would be most of its CPU time for a small program. */
+/**
+ * Each check wakes the worker. At one per millisecond, they would be most of its CPU time for a small
+ * program.
+ */
 const MIN_POLL_MS = 4;
 const MAX_POLL_MS = 50;
 const POLLING = {
   everyMs: (waitedMs: number) => Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, waitedMs * POLL_SHARE)),
 };
 
-/** A `ready` path may run a slow query. The timeout doubles after this, so that no path is too slow for it. */
+/**
+ * A `ready` path may run a slow query. The timeout doubles after this, so that no path is too slow for it.
+ */
 const READY_TIMEOUT_MS = 5_000;
 /** Each failure may write a stack to the log. */
 const AFTER_FAILURE_MS = 250;

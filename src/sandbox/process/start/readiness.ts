@@ -3,12 +3,14 @@ import { request, type RequestOptions } from 'node:http';
 
 const RESPONSE_TIMEOUT_MS = 1_000;
 
-/** No response, and Service Unavailable. Any other failure may be a framework's rejection of the Host header. */
+/**
+ * No response, and Service Unavailable. Any other failure may be a framework's rejection of the Host header.
+ */
 const STILL_STARTING: ReadonlySet<number> = new Set([0, 503]);
 
 /**
- * A jail's address changes with each start, so the Host header has names that a program can allow in advance. The address comes last,
- * for programs that accept only the one that they listen on.
+ * A jail's address changes with each start, so the Host header has names that a program can allow in advance.
+ * The address comes last, for programs that accept only the one that they listen on.
  * @param host as in a URL; without a port, the path of a unix socket
  * @param name of the function
  * @returns its status; 0: no response
@@ -43,5 +45,8 @@ function statusOf(url: string, options: RequestOptions, timeoutMs: number): Prom
   });
 }
 
-/** As for Kubernetes' probes (https://kubernetes.io/docs/concepts/configuration/liveness-readiness-startup-probes). */
+/**
+ * As for Kubernetes' probes
+ * (https://kubernetes.io/docs/concepts/configuration/liveness-readiness-startup-probes).
+ */
 export const isReady = (status: number): boolean => status >= 200 && status < 400;

@@ -13,7 +13,10 @@ const PORT_HINT =
   'set the function’s port (--port) to the one that serves requests, or raise its startTimeoutMs';
 const STARVED_HINT = `it also waited ${limits.processorWaitMs} ms for a processor, so its host is overloaded`;
 
-/** `late` stays pending until the timeout, or for ever if the timer is canceled. A program that listens has the timeout of first-response.ts instead. */
+/**
+ * `late` stays pending until the timeout, or for ever if the timer is canceled. A program that listens has
+ * the timeout of first-response.ts instead.
+ */
 export function startTimeout(
   starting: StartingProgram,
   { spec, volumes = [], onQueued, onBusyCores }: StartRequest,

@@ -1,6 +1,8 @@
 /**
- * The timeout of a start, without the time in which its processes wait for a processor. That wait is the second field of a thread's
- * `schedstat` (https://docs.kernel.org/scheduler/sched-stats.html#proc-pid-schedstat). On a system without that file, all time counts.
+ * The timeout of a start, without the time in which its processes wait for a processor. That wait is the
+ * second field of a thread's `schedstat`
+ * (https://docs.kernel.org/scheduler/sched-stats.html#proc-pid-schedstat). On a system without that file, all
+ * time counts.
  */
 import { limits } from '../../../lib/limits.ts';
 import { textOf } from '../../../os/kernel-files.ts';

@@ -1,4 +1,7 @@
-/** OpenFaaS's watchdog listens before the function behind it does, and returns 500 until then: https://github.com/openfaas/of-watchdog */
+/**
+ * OpenFaaS's watchdog listens before the function behind it does, and returns 500 until then:
+ * https://github.com/openfaas/of-watchdog
+ */
 import type { StartRequest } from '../../../ports/sandbox-driver.ts';
 import { imageProgram } from '../../images/image-program.ts';
 import { allListeners } from '../inspection/listeners.ts';

@@ -100,14 +100,20 @@ export class Registry {
     return versions.slice(versions.findLastIndex((version) => version.index <= index));
   }
 
-  /** By one of the records since that index, a request to this address goes to the revision: by traffic, by a tag or by its number. */
+  /**
+   * By one of the records since that index, a request to this address goes to the revision: by traffic, by a
+   * tag or by its number.
+   */
   leadsTo(address: FunctionName, revision: RevisionId, index: number): boolean {
     return this.#since(nameIn(address), index).some(({ record }) =>
       revisionsBehind(record, address).includes(revision),
     );
   }
 
-  /** In one of the records since that index, it is a last good revision. An address with a tag or a number has no fallback. */
+  /**
+   * In one of the records since that index, it is a last good revision. An address with a tag or a number has
+   * no fallback.
+   */
   fallsBackOn(address: FunctionName, id: RevisionId, index: number): boolean {
     return this.#since(address, index).some(({ record }) =>
       record?.settled?.routes.some(({ revision }) => revision === id),

@@ -42,14 +42,19 @@ import { RoutingChecks } from './routing.ts';
 export class StepChecks implements Checks {
   readonly #world: World;
   readonly #traffic: RoutingChecks;
-  /** The highest fence that each worker has seen, in whatever incarnation, and each incarnation of a data plane. */
+  /**
+   * The highest fence that each worker has seen, in whatever incarnation, and each incarnation of a data
+   * plane.
+   */
   readonly #seen = new Map<WorkerId, Fence>();
   readonly #shown = new WeakMap<DataPlaneMember, Fence>();
   readonly started: Set<SandboxId> = new Set();
   resumes = 0;
   /** Whose requests each sandbox with a concurrency limit has had. */
   readonly #owners = new Map<SandboxId, SandboxOwner>();
-  /** Left out of a complete snapshot by a leader to whom their worker was dead by then, however late it comes. */
+  /**
+   * Left out of a complete snapshot by a leader to whom their worker was dead by then, however late it comes.
+   */
   readonly #omitted = new WeakMap<LeaderMember, Set<SandboxId>>();
   /** Commands that were looked at when they were sent for the first time. */
   readonly #judged = new Set<string>();
@@ -63,14 +68,16 @@ export class StepChecks implements Checks {
     throw new Error(`at ${this.#world.nowMs.toFixed(1)} ms: ${promise}`);
   }
 
-  // ---- R3: a create command starts at most one sandbox --------------------------------------------------------------
+  // ---- R3: a create command starts at most one sandbox
+  // --------------------------------------------------------------
 
   onStart(sandbox: SandboxId): void {
     if (this.started.has(sandbox)) this.broken(`R3: ${sandbox} is started twice`);
     this.started.add(sandbox);
   }
 
-  // ---- paused sandboxes ---------------------------------------------------------------------------------------------
+  // ---- paused sandboxes
+  // ---------------------------------------------------------------------------------------------
 
   onResume({ sandbox, spec }: CreateSandbox, { create }: Running): void {
     this.onStart(sandbox);
@@ -79,12 +86,16 @@ export class StepChecks implements Checks {
       this.broken(`R7: ${sandbox} resumes ${create.sandbox}, which is of another revision`);
   }
 
-  /** Only a data plane that the leader could not hear has such an endpoint, and with a concurrency limit none has. */
+  /**
+   * Only a data plane that the leader could not hear has such an endpoint, and with a concurrency limit none
+   * has.
+   */
   onStale({ id }: DataPlaneMember, { sandbox }: Endpoint, { create }: Running): void {
     if (create.isLimited) this.broken(`PA2: ${id} dispatches to ${sandbox}, which was paused`);
   }
 
-  // ---- R4: nobody obeys an older leader -----------------------------------------------------------------------------
+  // ---- R4: nobody obeys an older leader
+  // -----------------------------------------------------------------------------
 
   onWorkerSees(worker: WorkerId, fence: Fence): void {
     const known = this.#seen.get(worker) ?? NO_FENCE;
@@ -106,7 +117,8 @@ export class StepChecks implements Checks {
     this.#shown.set(dataPlane, fence);
   }
 
-  // ---- R5: acknowledged registrations are kept ----------------------------------------------------------------------
+  // ---- R5: acknowledged registrations are kept
+  // ----------------------------------------------------------------------
 
   onApplied(replica: ReplicaId, index: number, command: MetadataCommand): void {
     if (!this.#world.registry.onApplied(index, command))
@@ -118,9 +130,13 @@ export class StepChecks implements Checks {
       this.broken(`R5: ${dataPlane.id} does not know ${request.address}, which was acknowledged before`);
   }
 
-  // ---- R2: no sandbox ends because a leader does not know it yet ----------------------------------------------------
+  // ---- R2: no sandbox ends because a leader does not know it yet
+  // ----------------------------------------------------
 
-  /** Ready, of a revision that its function has: while it has no traffic, a data plane may follow the routes of before. */
+  /**
+   * Ready, of a revision that its function has: while it has no traffic, a data plane may follow the routes
+   * of before.
+   */
   #isWanted(sandbox: SandboxId): boolean {
     const status = this.#world.status(sandbox);
     return status?.state === 'ready' && !status.trial && this.#world.registry.isKept(status.revision);
@@ -203,7 +219,10 @@ export class StepChecks implements Checks {
     }
   }
 
-  /** The leader has not heard its worker for a suspicion interval, alone or with few others; or nobody subscribes there. */
+  /**
+   * The leader has not heard its worker for a suspicion interval, alone or with few others; or nobody
+   * subscribes there.
+   */
   #isDeadTo(leader: LeaderMember, sandbox: SandboxId): boolean {
     const worker = this.#world.workerOf(sandbox);
     if (worker === undefined) return true;
@@ -231,13 +250,15 @@ export class StepChecks implements Checks {
     for (const { id, live } of leader.core.dataPlanes()) {
       const dataPlane = this.#world.dataPlane(id);
       if (!live || dataPlane?.table.get(sandbox) === undefined) continue;
-      // Of an incarnation that the leader has not heard of yet: it found the endpoint in its file, and will be refused there.
+      // Of an incarnation that the leader has not heard of yet: it found the endpoint in its file, and will
+      // be refused there.
       if (leader.incarnations.get(id) !== dataPlane.incarnation.ms) continue;
       this.broken(`${sandbox} is drained while ${id}, which is live, still dispatches to it`);
     }
   }
 
-  // ---- R7, R8, owners and the limit ---------------------------------------------------------------------------------
+  // ---- R7, R8, owners and the limit
+  // ---------------------------------------------------------------------------------
 
   onReport(dataPlane: DataPlaneMember, report: DataPlaneReport): void {
     this.#traffic.onReport(incarnationOf(dataPlane), report);

@@ -14,13 +14,17 @@ import type { Request } from '../request.ts';
 
 export class RoutingChecks {
   /**
-   * Set while a fault may leave a new revision without a sandbox. "Requests then go to the revisions that last served"
-   * (docs/functions/deploy.md), also through a data plane that has followed the new routes (RT8).
+   * Set while a fault may leave a new revision without a sandbox. "Requests then go to the revisions that
+   * last served" (docs/functions/deploy.md), also through a data plane that has followed the new routes
+   * (RT8).
    */
   mayFallBack = false;
   readonly #registry: Registry;
   readonly #mutations: Mutations;
-  /** By incarnation of a data plane: what it said last, and by function from which index on it follows the routes. */
+  /**
+   * By incarnation of a data plane: what it said last, and by function from which index on it follows the
+   * routes.
+   */
   readonly #followed = new Map<string, { said: string; readonly since: Map<string, number> }>();
 
   constructor(registry: Registry, mutations: Mutations) {

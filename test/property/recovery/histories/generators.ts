@@ -175,7 +175,10 @@ const maintenanceStep: fc.Arbitrary<Step> = weighted([
   [1, weather(['clear', 'slow', 'repeating'])],
 ]);
 
-/** Functions change again and again, and are called all the while: nothing that serves has a reason to fail, nor to keep anybody waiting. */
+/**
+ * Functions change again and again, and are called all the while: nothing that serves has a reason to fail,
+ * nor to keep anybody waiting.
+ */
 const updateStep: fc.Arbitrary<Step> = weighted([
   [6, deployWarm],
   [2, rollBack],
@@ -198,7 +201,10 @@ const updated: fc.Arbitrary<Step[]> = fc
     return [...both, { do: 'wait', ms }, call, pause, call];
   });
 
-/** Data planes come and go, and are parted from one another, while functions with a concurrency limit are called. */
+/**
+ * Data planes come and go, and are parted from one another, while functions with a concurrency limit are
+ * called.
+ */
 const ownershipStep: fc.Arbitrary<Step> = weighted([
   [8, wait],
   [2, deployLimited],
@@ -232,7 +238,9 @@ const withFailover = (steps: fc.Arbitrary<Step[]>): fc.Arbitrary<Step[]> =>
     .tuple(steps, failOver, fc.nat())
     .map(([list, one, at]) => list.toSpliced(at % (list.length + 1), 0, one));
 
-/** Forty steps at least, and a failover at least; one in six fails over at every boundary between two steps. */
+/**
+ * Forty steps at least, and a failover at least; one in six fails over at every boundary between two steps.
+ */
 const long = fc.oneof(
   { weight: 1, arbitrary: withFailover(beginning(someLimited, many(ownershipStep, 40, 60))) },
   { weight: 4, arbitrary: withFailover(many(anyStep, 40, 60)) },

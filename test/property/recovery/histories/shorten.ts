@@ -1,7 +1,7 @@
 /**
- * A counterexample cut down to the steps that it needs: fast-check shrinks what a step says, and cannot go below the length that
- * histories are drawn with. Chunks of steps are left out, ever smaller ones, until none can be (Zeller's ddmin), and what is left
- * is made smaller.
+ * A counterexample cut down to the steps that it needs: fast-check shrinks what a step says, and cannot go
+ * below the length that histories are drawn with. Chunks of steps are left out, ever smaller ones, until none
+ * can be (Zeller's ddmin), and what is left is made smaller.
  */
 import type { History } from './generators.ts';
 import type { Step } from './steps.ts';

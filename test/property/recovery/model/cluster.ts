@@ -1,6 +1,6 @@
 /**
- * The model cluster: production cores under virtual time, without promises, bytes or sockets, so that a history is cheap to run
- * and a counterexample shrinks to a few lines.
+ * The model cluster: production cores under virtual time, without promises, bytes or sockets, so that a
+ * history is cheap to run and a counterexample shrinks to a few lines.
  */
 import type { Cordon } from '../../../../src/core/model/messages/command.ts';
 import type { FunctionRecord } from '../../../../src/core/model/function.ts';
@@ -109,7 +109,8 @@ export class Cluster implements World, TestCluster<void> {
     for (const id of this.dataPlaneIds) this.startDataPlane(id);
   }
 
-  // ---- leaders ------------------------------------------------------------------------------------------------------
+  // ---- leaders
+  // ------------------------------------------------------------------------------------------------------
 
   /** Who was elected last, while it lives. */
   get leader(): LeaderProcess | undefined {
@@ -187,7 +188,8 @@ export class Cluster implements World, TestCluster<void> {
     for (const leader of this.#leaders.values()) leader.wake();
   }
 
-  // ---- members ------------------------------------------------------------------------------------------------------
+  // ---- members
+  // ------------------------------------------------------------------------------------------------------
 
   replica(id: string): ReplicaProcess | undefined {
     return this.#replicas.get(id)?.process;
@@ -281,7 +283,8 @@ export class Cluster implements World, TestCluster<void> {
     this.queue.after(SAVE_MS, () => this.#saveTables());
   }
 
-  // ---- what users do ------------------------------------------------------------------------------------------------
+  // ---- what users do
+  // ------------------------------------------------------------------------------------------------
 
   deploy(name: FunctionName, knobs: SpecKnobs, how: DeployOptions): void {
     this.registrar.deploy(name, this.#specs.next(name, knobs), how);
@@ -328,7 +331,8 @@ export class Cluster implements World, TestCluster<void> {
     return request;
   }
 
-  // ---- the truth ----------------------------------------------------------------------------------------------------
+  // ---- the truth
+  // ----------------------------------------------------------------------------------------------------
 
   get startedCount(): number {
     return this.checks.started.size;

@@ -1,6 +1,6 @@
 /**
- * One incarnation of a data plane: the production tables, routes and dispatcher, and a shell that reports, demands and pulls as the role
- * does. A request is a value that ends once.
+ * One incarnation of a data plane: the production tables, routes and dispatcher, and a shell that reports,
+ * demands and pulls as the role does. A request is a value that ends once.
  */
 import { Dispatcher } from '../../../../src/core/dispatch/dispatcher.ts';
 import { DISPATCHER_DEFAULTS } from '../../../../src/core/dispatch/options.ts';
@@ -142,7 +142,8 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     this.#open.clear();
   }
 
-  // ---- from the leader ----------------------------------------------------------------------------------------------
+  // ---- from the leader
+  // ----------------------------------------------------------------------------------------------
 
   onBeacon(beacon: Beacon): void {
     if (!this.#see(beacon.fence)) return;
@@ -226,7 +227,8 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     });
   }
 
-  // ---- to the leader ------------------------------------------------------------------------------------------------
+  // ---- to the leader
+  // ------------------------------------------------------------------------------------------------
 
   /** Whoever leads the term that this one knows, when it is reached; `reply` goes the same way back. */
   #ask(stream: Stream, run: (leader: LeaderMember, reply: (deliver: () => void) => void) => void): void {
@@ -293,7 +295,8 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     this.#tell(report);
   }
 
-  // ---- requests -----------------------------------------------------------------------------------------------------
+  // ---- requests
+  // -----------------------------------------------------------------------------------------------------
 
   /** False: it is down. */
   call(request: Request): boolean {
@@ -391,7 +394,10 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     }
   }
 
-  /** What lost its revision while it waited chooses anew: a function that was deleted is no word about its name, which may be another's by now. */
+  /**
+   * What lost its revision while it waited chooses anew: a function that was deleted is no word about its
+   * name, which may be another's by now.
+   */
   #reject({ payload: request, viaPeer }: Ticket<Request>, reason: RejectReason): void {
     if (reason !== 'rerouted') return this.end(request, reason);
     if (viaPeer) return this.end(request, 'not-owner');

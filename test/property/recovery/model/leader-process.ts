@@ -1,6 +1,7 @@
 /**
- * A leader of one term: the production core, and as much of a shell as it takes to carry out its effects. It begins once the
- * no-op of its term is applied, and publishes only while its replica may act (control-plane/leader/publisher.ts, LS1).
+ * A leader of one term: the production core, and as much of a shell as it takes to carry out its effects. It
+ * begins once the no-op of its term is applied, and publishes only while its replica may act
+ * (control-plane/leader/publisher.ts, LS1).
  */
 import { Leader } from '../../../../src/core/leader/leader.ts';
 import type { LeaderEffect, TrialResult } from '../../../../src/core/leader/types.ts';
@@ -39,7 +40,10 @@ export class LeaderProcess implements LeaderMember {
   readonly fence: Fence;
   readonly host: ReplicaId;
   readonly core: Leader;
-  /** frozen: SIGSTOP; it knows nothing of what happens meanwhile. woken: it says what it was about to say, whoever leads now. */
+  /**
+   * frozen: SIGSTOP; it knows nothing of what happens meanwhile. woken: it says what it was about to say,
+   * whoever leads now.
+   */
   state: 'leading' | 'frozen' | 'woken' | 'dead' = 'leading';
   readonly withdrew: Set<SandboxId> = new Set();
   readonly heardMs: Map<WorkerId, number> = new Map();
@@ -167,7 +171,8 @@ export class LeaderProcess implements LeaderMember {
     this.#toDataPlanes('beacons', (dataPlane) => dataPlane.onBeacon(beacon));
   }
 
-  // ---- metadata -----------------------------------------------------------------------------------------------------
+  // ---- metadata
+  // -----------------------------------------------------------------------------------------------------
 
   applied(change: FunctionChange): void {
     this.core.applied(change, this.#world.nowMs);
@@ -212,7 +217,10 @@ export class LeaderProcess implements LeaderMember {
     return { fence: this.fence, specIndex: state.specIndex, functions: state.list().map(routedFunction) };
   }
 
-  /** Through a round of Raft: whatever was acknowledged before the question is in the answer; none when it does not lead. */
+  /**
+   * Through a round of Raft: whatever was acknowledged before the question is in the answer; none when it
+   * does not lead.
+   */
   lookUp(address: FunctionName, onEnd: (reply: LookupReply) => void): void {
     if (this.state !== 'leading') return;
     this.#host.readIndex((isServed) => {
@@ -241,7 +249,8 @@ export class LeaderProcess implements LeaderMember {
     return this.#host.state;
   }
 
-  // ---- out ----------------------------------------------------------------------------------------------------------
+  // ---- out
+  // ----------------------------------------------------------------------------------------------------------
 
   flush(): void {
     if (!this.#mayPublish) return;

@@ -1,7 +1,8 @@
 /**
- * Clients that deploy, route and delete, and the leader's side of it as the API has it (control-plane/functions/registrations.ts): a trial before the
- * truth, a command under a request id, an answer once every live data plane follows. A client that insists goes on under the same id until
- * it has an answer; the others may be left not knowing.
+ * Clients that deploy, route and delete, and the leader's side of it as the API has it
+ * (control-plane/functions/registrations.ts): a trial before the truth, a command under a request id, an
+ * answer once every live data plane follows. A client that insists goes on under the same id until it has an
+ * answer; the others may be left not knowing.
  */
 import { nextNumber, revisionInUse } from '../../../../src/core/metadata/changes.ts';
 import type { TrialPlan } from '../../../../src/core/leader/nodes.ts';
@@ -88,7 +89,8 @@ export class Registrar {
     this.#wish({ kind: 'delete-function', name }, false, insists);
   }
 
-  // ---- the client ---------------------------------------------------------------------------------------------------
+  // ---- the client
+  // ---------------------------------------------------------------------------------------------------
 
   #wish(change: Change, trial: boolean, insists: boolean): void {
     this.#ask({ mutation: this.mutations.begin(change.name), change, trial, insists }, undefined);
@@ -128,7 +130,8 @@ export class Registrar {
     this.#options.queue.after(AGAIN_MS, () => this.#ask(again, isRefused ? undefined : sent));
   }
 
-  // ---- the leader ---------------------------------------------------------------------------------------------------
+  // ---- the leader
+  // ---------------------------------------------------------------------------------------------------
 
   *#change(leader: LeaderProcess, { change, trial }: Wish, requestId: RequestId): Coroutine<Reply> {
     const asked = { requestId, ifGeneration: undefined };
@@ -200,7 +203,10 @@ function* proposed(
   return yield* ended<MetadataOutcome | 'overtaken'>((onEnd) => leader.propose(command, onEnd));
 }
 
-/** Before a refusal that the state machine has not made. Undefined: the id is taken, and the put, proposed, hears the outcome of before. */
+/**
+ * Before a refusal that the state machine has not made. Undefined: the id is taken, and the put, proposed,
+ * hears the outcome of before.
+ */
 function* spend(
   leader: LeaderProcess,
   name: FunctionName,

@@ -1,6 +1,6 @@
 /**
- * One incarnation of a control-plane replica: the production Raft core and metadata state machine over a disk that separates written
- * from durable, and, while it leads, a leader.
+ * One incarnation of a control-plane replica: the production Raft core and metadata state machine over a disk
+ * that separates written from durable, and, while it leads, a leader.
  */
 import { MetadataState } from '../../../../src/core/metadata/metadata-state.ts';
 import type { MetadataOutcome, ProposedCommand } from '../../../../src/core/model/metadata.ts';
@@ -76,7 +76,10 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
     this.#tick();
   }
 
-  /** `frozen`: what it would have said as a leader it may still say when it is woken; whoever supervises it starts another. */
+  /**
+   * `frozen`: what it would have said as a leader it may still say when it is woken; whoever supervises it
+   * starts another.
+   */
   kill(how: 'dead' | 'frozen'): void {
     this.#alive = false;
     // What was written and not confirmed may be there or not.
@@ -87,7 +90,8 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
     this.leading = undefined;
   }
 
-  // ---- what a leader needs of its replica ---------------------------------------------------------------------------
+  // ---- what a leader needs of its replica
+  // ---------------------------------------------------------------------------
 
   get isLeader(): boolean {
     return this.#alive && this.#status.role === 'leader';
@@ -122,7 +126,8 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
     return begun;
   }
 
-  // ---- the world ----------------------------------------------------------------------------------------------------
+  // ---- the world
+  // ----------------------------------------------------------------------------------------------------
 
   /** The connection that everything but Raft goes over. */
   setBulk(up: boolean): void {

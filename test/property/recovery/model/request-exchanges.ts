@@ -1,6 +1,7 @@
 /**
- * What a data plane of the model does with a request that its dispatcher lets go: to a sandbox, or to the peer that owns the
- * revision. Connections that cannot be made are given up after a second, answers that do not come after the function's timeout.
+ * What a data plane of the model does with a request that its dispatcher lets go: to a sandbox, or to the
+ * peer that owns the revision. Connections that cannot be made are given up after a second, answers that do
+ * not come after the function's timeout.
  */
 import { RETRY_PAUSE_MS } from '../../../../src/core/dispatch/attempts.ts';
 import type { Dispatcher } from '../../../../src/core/dispatch/dispatcher.ts';
@@ -101,7 +102,9 @@ export class Exchanges {
     queue.after(5 + this.#random.below(150), () => finish('ok'));
   }
 
-  /** What comes back over a connection that may have been parted meanwhile: by the deadline, or not at all. */
+  /**
+   * What comes back over a connection that may have been parted meanwhile: by the deadline, or not at all.
+   */
   #hear(from: string, deadlineMs: number, run: (isHeard: boolean) => void): void {
     if (!this.#self.isAlive) return;
     const isHeard = this.#world.network.reaches(from, this.#self.id);

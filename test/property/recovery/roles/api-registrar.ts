@@ -1,6 +1,6 @@
 /**
- * Clients that deploy, route, delete and cordon through the API of any replica. One that insists goes on under the same request id until
- * it has an answer; the others may be left not knowing.
+ * Clients that deploy, route, delete and cordon through the API of any replica. One that insists goes on
+ * under the same request id until it has an answer; the others may be left not knowing.
  */
 import { documentToWire } from '../../../../src/api/resources/documents/document.ts';
 import { toFunctionDocument } from '../../../../src/api/resources/documents/spec.ts';
@@ -169,7 +169,9 @@ export class ApiRegistrar {
     }
   }
 
-  /** Data planes that the leader has waited for. One that was restarted may be another than it has heard of. */
+  /**
+   * Data planes that the leader has waited for. One that was restarted may be another than it has heard of.
+   */
   #followers(laggards: readonly string[]): ReadonlySet<string> {
     const leader = this.#world.leader()?.controlPlane;
     const live = (leader?.leading().dataPlanes() ?? []).filter(

@@ -1,6 +1,6 @@
 /**
- * R2 and R4 as they can be seen on the bus, and what else messages give away: who acts as a leader, what data planes say that they hold,
- * of which revision sandboxes are. A violation is the world's.
+ * R2 and R4 as they can be seen on the bus, and what else messages give away: who acts as a leader, what data
+ * planes say that they hold, of which revision sandboxes are. A violation is the world's.
  */
 import { compareFence, NO_FENCE, type Fence } from '../../../../src/core/model/fence.ts';
 import type { CommandEnvelope } from '../../../../src/core/model/messages/command.ts';
@@ -142,7 +142,8 @@ export class BusChecks {
     else this.#obeyed.set(worker, fence);
   }
 
-  // ---- R2: no sandbox ends because a leader does not know it yet ----------------------------------------------------
+  // ---- R2: no sandbox ends because a leader does not know it yet
+  // ----------------------------------------------------
 
   /** The sender, while it is the one that everybody obeys. */
   #leading(from: string, fence: Fence): ControlPlane | undefined {
@@ -205,8 +206,9 @@ export class BusChecks {
   }
 
   /**
-   * Ready, of a revision that its function has: while it has no traffic, a data plane may follow the routes of before. Without those that have
-   * a concurrency limit: they are replaced when their owner is gone, at any time (OW2).
+   * Ready, of a revision that its function has: while it has no traffic, a data plane may follow the routes
+   * of before. Without those that have a concurrency limit: they are replaced when their owner is gone, at
+   * any time (OW2).
    */
   #isWanted(sandbox: string): boolean {
     const status = this.#holderOf(sandbox)?.status;

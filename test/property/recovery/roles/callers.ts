@@ -1,4 +1,7 @@
-/** Whoever calls functions: each request ends once (LEDGER), and is answered by a revision that it may go to (R5, R7, R8). */
+/**
+ * Whoever calls functions: each request ends once (LEDGER), and is answered by a revision that it may go to
+ * (R5, R7, R8).
+ */
 import { Ledger, SERVED } from '../../../../chaos/verifiers/ledger.ts';
 import type { ErrorReason } from '../../../../src/data-plane/http/answers.ts';
 import type { SimAnswer } from '../../../sim/sim-http.ts';

@@ -1,4 +1,7 @@
-/** A process of its own that plays histories by the roles, as its parent sends them (child-process.ts), until one breaks a promise. */
+/**
+ * A process of its own that plays histories by the roles, as its parent sends them (child-process.ts), until
+ * one breaks a promise.
+ */
 import type { History } from '../histories/generators.ts';
 import { messageOf } from '../play-history.ts';
 import type { FromPlayer, ToPlayer } from './child-process.ts';

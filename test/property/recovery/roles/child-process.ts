@@ -1,4 +1,7 @@
-/** The roles' share of the histories, in a process of its own, so that it has a processor of its own where there is one. */
+/**
+ * The roles' share of the histories, in a process of its own, so that it has a processor of its own where
+ * there is one.
+ */
 import { fork, type ChildProcess } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,6 +1,6 @@
 /**
- * The production roles (ControlPlane, Worker, DataPlane) in the simulator's world, as the stage of a history: with promises, bytes, disks
- * and a bus of subjects.
+ * The production roles (ControlPlane, Worker, DataPlane) in the simulator's world, as the stage of a history:
+ * with promises, bytes, disks and a bus of subjects.
  */
 import type { Cordon } from '../../../../src/core/model/messages/command.ts';
 import type { FunctionRecord } from '../../../../src/core/model/function.ts';
@@ -176,7 +176,8 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     return clusterStateOf(this);
   }
 
-  // ---- leaders ------------------------------------------------------------------------------------------------------
+  // ---- leaders
+  // ------------------------------------------------------------------------------------------------------
 
   /** Of those who take themselves for it, whoever was elected last. */
   get leader(): SimReplica | undefined {
@@ -265,7 +266,8 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     });
   }
 
-  // ---- members ------------------------------------------------------------------------------------------------------
+  // ---- members
+  // ------------------------------------------------------------------------------------------------------
 
   #worker(id: WorkerId): SimWorker {
     return found(this.world.workers, id);
@@ -313,7 +315,8 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     if (worker.process?.alive === true) worker.failingStarts = times;
   }
 
-  // ---- what users do ------------------------------------------------------------------------------------------------
+  // ---- what users do
+  // ------------------------------------------------------------------------------------------------
 
   deploy(name: FunctionName, knobs: SpecKnobs, how: DeployOptions): void {
     this.registrar.deploy(name, this.#specs.next(name, knobs), how);

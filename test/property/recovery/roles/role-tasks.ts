@@ -20,7 +20,10 @@ export async function startTasks(cluster: RoleCluster): Promise<TaskWorkload> {
   return tasks;
 }
 
-/** Ends the faults. The processes must reach their count, and end with their function. @throws Error with the promise that is broken */
+/**
+ * Ends the faults. The processes must reach their count, and end with their function.
+ * @throws Error with the promise that is broken
+ */
 export async function finishTasks(cluster: RoleCluster, tasks: TaskWorkload): Promise<void> {
   cluster.endFaults();
   tasks.stop();

@@ -1,6 +1,6 @@
 /**
- * R2, in the tables of data planes: during a reconstruction, no endpoint goes that serves and is wanted, but by a withdrawal of
- * that leader (which bus-checks.ts judges) or because the sandbox refused a connection.
+ * R2, in the tables of data planes: during a reconstruction, no endpoint goes that serves and is wanted, but
+ * by a withdrawal of that leader (which bus-checks.ts judges) or because the sandbox refused a connection.
  */
 import { compareFence, type Fence } from '../../../../src/core/model/fence.ts';
 import type { SimDataPlane } from '../../../sim/members.ts';

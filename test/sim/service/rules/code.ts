@@ -12,7 +12,10 @@ export const isDeployment = ({ kind }: Command): boolean => kind === 'deploy' ||
 export const commandOf = (app: AppHistory, { versions, fromMs }: Choice): Command | undefined =>
   app.commands.findLast((one) => choosesCode(one) && one.fromMs <= fromMs && isSame(one.versions, versions));
 
-/** Returns when each revision of the choice had responded to a request that was sent after it. Infinity: never. */
+/**
+ * Returns when each revision of the choice had responded to a request that was sent after it. Infinity:
+ * never.
+ */
 export function respondedMs(app: AppHistory, { versions, fromMs, toMs }: Choice): number {
   const firstOf = (version: string): number =>
     app.requests.find((one) => one.by?.version === version && one.fromMs >= fromMs && one.toMs <= toMs)
@@ -31,8 +34,9 @@ function hasRun(app: AppHistory, choice: Choice, atMs: number): boolean {
 }
 
 /**
- * Returns the code that must serve, or undefined if none can. Code that has run may have become the one to fall
- * back on, so the search for a fallback ends at such code if it cannot start. Exemptions `final` and `secret`.
+ * Returns the code that must serve, or undefined if none can. Code that has run may have become the one to
+ * fall back on, so the search for a fallback ends at such code if it cannot start. Exemptions `final` and
+ * `secret`.
  */
 export function servingAt(app: AppHistory, atMs: number): readonly string[] | undefined {
   const choices = app.choices.filter(({ fromMs }) => fromMs <= atMs).reverse();

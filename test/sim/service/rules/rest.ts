@@ -9,7 +9,10 @@ export const restsByMs = ({ apps, leftMs }: History): number =>
   Math.max(...apps.map(({ calmMs }) => calmMs)) +
   Math.max(leftMs, ...apps.flatMap(({ jobs }) => jobs.map(({ toMs }) => (toMs < Infinity ? toMs : 0))));
 
-/** Returns the number of revisions that may have traffic: the chosen ones, and those that may serve in their place. */
+/**
+ * Returns the number of revisions that may have traffic: the chosen ones, and those that may serve in their
+ * place.
+ */
 const revisionsOf = (app: AppHistory, atMs: number): number =>
   Math.max(app.chosenAt(atMs).length, ...app.choices.slice(0, -1).map(({ versions }) => versions.length));
 

@@ -61,7 +61,8 @@ export function streamingAt(history: History, app: AppHistory, atMs: number, nee
 
 /**
  * Returns the number of slots that the function need not give to a neighbour who has waited since `neededMs`.
- * @param yields when its last sandbox gives way although it is in use: if only `streams` use it, or in `turns`
+ * @param yields when its last sandbox gives way although it is in use: if only `streams` use it, or in
+ *   `turns`
  */
 function keptBy(
   history: History,
@@ -95,7 +96,10 @@ function keptBy(
   return held.size + revisions - Number(isLatestHeld);
 }
 
-/** Returns when the function has last replaced a sandbox or begun to, if that is after `neededMs`. Exemption `renewed`. */
+/**
+ * Returns when the function has last replaced a sandbox or begun to, if that is after `neededMs`. Exemption
+ * `renewed`.
+ */
 function renewedMs(app: AppHistory, atMs: number, neededMs: number): number {
   if (during(app.commands, neededMs - TIMES.graceMs, atMs).length === 0) return neededMs;
   return Math.max(
@@ -106,7 +110,10 @@ function renewedMs(app: AppHistory, atMs: number, neededMs: number): number {
   );
 }
 
-/** Returns the slots for a function whose callers have waited since `neededMs`, including those of its own sandboxes. */
+/**
+ * Returns the slots for a function whose callers have waited since `neededMs`, including those of its own
+ * sandboxes.
+ */
 export function roomFor(history: History, app: AppHistory, atMs: number, neededMs: number): number {
   const yields = history.scenario.features.includes('quota') ? 'turns' : 'streams';
   return neighboursOf(history, app).reduce(
@@ -115,7 +122,10 @@ export function roomFor(history: History, app: AppHistory, atMs: number, neededM
   );
 }
 
-/** The same for a command, which gets no turn, and waits for no start of another function. Exemption `command`. */
+/**
+ * The same for a command, which gets no turn, and waits for no start of another function. Exemption
+ * `command`.
+ */
 export function roomForCommand(history: History, app: AppHistory, atMs: number, neededMs: number): number {
   const usedBy = (other: AppHistory): number => {
     const isScaledUp = atMs < quietSinceMs(history, other, atMs) + other.calmMs && other.bursts.length > 0;
