@@ -35,8 +35,8 @@ function hasRun(app: AppHistory, choice: Choice, atMs: number): boolean {
 
 /**
  * Returns the code that must serve, or undefined if none can. Code that has run may have become the one to
- * fall back on, so the search for a fallback ends at such code if it cannot start. Exemptions `final` and
- * `secret`.
+ * fall back on, so the search for a fallback ends at such code if it cannot start.
+ * Exemptions `final` and `secret`.
  */
 export function servingAt(app: AppHistory, atMs: number): readonly string[] | undefined {
   const choices = app.choices.filter(({ fromMs }) => fromMs <= atMs).reverse();
