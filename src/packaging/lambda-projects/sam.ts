@@ -1,6 +1,6 @@
 /**
- * Reads the functions of an AWS SAM template, with their routes, schedules and settings, for project.ts
- * (https://docs.aws.amazon.com/serverless-application-model/latest/developerguide/sam-resource-function.html).
+ * Reads the functions of an AWS SAM template, with their routes, schedules and settings, for project.ts. See
+ * https://docs.aws.amazon.com/serverless-application-model/latest/developerguide/sam-resource-function.html
  *
  * baton applies none of AWS's access rules. So a route counts as protected if the template has any such rule
  * for it, or a part that baton cannot read and that may be one.

@@ -20,8 +20,7 @@ DEVICES = ("/dev/urandom", "/dev/random", "/proc/sys/kernel/random/uuid")
 # The methods through which all others of random.Random draw.
 PRIMITIVES = ("random", "getrandbits")
 # Modules whose draws may be equal in all clones: names in a clone's own /tmp, a seed that reseed() replaces,
-# and the keys of a dictionary in
-# memory, which FastAPI creates at its import.
+# and the keys of a dictionary in memory, which FastAPI creates at its import.
 HARMLESS = re.compile(r"(tempfile|numpy\.random(\..+)?|opentelemetry\.context)$")
 # Draws in native code cannot be seen, so a native module counts as drawing if its package is named for ids or
 # random numbers.

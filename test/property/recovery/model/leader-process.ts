@@ -250,7 +250,6 @@ export class LeaderProcess implements LeaderMember {
   }
 
   // ---- out
-  // ----------------------------------------------------------------------------------------------------------
 
   flush(): void {
     if (!this.#mayPublish) return;
