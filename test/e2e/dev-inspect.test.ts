@@ -1,11 +1,7 @@
 /** A client of the inspector's protocol debugs the functions of `baton dev --inspect`. */
-import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
-import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WebSocket } from 'ws';
 import { Folder } from '../unit/cli/folder.ts';
+import { Debugger } from './debugger.ts';
 import { DevProcess } from './dev-process.ts';
 import { http, until } from './harness.ts';
 
@@ -20,72 +16,6 @@ createServer((_, response) => response.end(word())).listen(process.env.PORT);`;
 const wordModule = (word: string): string => `export function word() {\n  return '${word}';\n}\n`;
 /** From 0. */
 const LINE = 1;
-
-interface Script {
-  readonly scriptId: string;
-  readonly url: string;
-  readonly sourceMapURL?: string;
-}
-
-class Debugger {
-  pauses = 0;
-  readonly #socket: WebSocket;
-  readonly #scripts: Script[] = [];
-  readonly #replies = new Set<number>();
-  #calls = 0;
-
-  private constructor(socket: WebSocket) {
-    this.#socket = socket.on('message', (data: Buffer) => {
-      const { id, method, params } = JSON.parse(String(data)) as {
-        id: number;
-        method: string;
-        params: Script;
-      };
-      if (method === 'Debugger.scriptParsed') this.#scripts.push(params);
-      if (method === 'Debugger.paused') this.pauses++;
-      this.#replies.add(id);
-    });
-  }
-
-  static async attach(address: string): Promise<Debugger> {
-    const [target] = JSON.parse((await http(`http://${address}/json/list`)).body) as Record<string, string>[];
-    const client = new Debugger(new WebSocket(target?.['webSocketDebuggerUrl'] ?? ''));
-    await once(client.#socket, 'open');
-    await client.call('Debugger.enable');
-    return client;
-  }
-
-  get isDetached(): boolean {
-    return this.#socket.readyState === WebSocket.CLOSED;
-  }
-
-  async call(method: string, params = {}): Promise<void> {
-    const id = ++this.#calls;
-    this.#socket.send(JSON.stringify({ id, method, params }));
-    await until(method, () => this.#replies.has(id));
-  }
-
-  /** As an editor does it: in the script of that path, or where a source map names it. */
-  breakAt(path: string): Promise<void> {
-    const url = pathToFileURL(path).href;
-    if (this.#scripts.some((script) => script.url === url))
-      return this.call('Debugger.setBreakpointByUrl', { url, lineNumber: LINE });
-    const {
-      scriptId,
-      url: bundle = '',
-      sourceMapURL = '',
-    } = this.#scripts.find((one) => one.sourceMapURL?.endsWith('.map') && one.url.endsWith('.mjs')) ?? {};
-    const text = readFileSync(fileURLToPath(new URL(sourceMapURL, bundle)), 'utf8');
-    const map = new SourceMap(JSON.parse(text) as SourceMapPayload);
-    const lineNumber = readFileSync(fileURLToPath(bundle), 'utf8')
-      .split('\n')
-      .findIndex((line, at) => {
-        const entry: Partial<SourceMapping> = map.findEntry(at, line.length);
-        return entry.originalSource === path && entry.originalLine === LINE;
-      });
-    return this.call('Debugger.setBreakpoint', { location: { scriptId, lineNumber } });
-  }
-}
 
 const folder = new Folder();
 const cache = new Folder();
@@ -120,7 +50,7 @@ it.each([
   const url = urls.find((one) => one.endsWith(name)) ?? '';
   const pause = async (): Promise<{ client: Debugger; response: ReturnType<typeof http> }> => {
     const client = await until('the inspector', () => Debugger.attach(address).catch(() => undefined));
-    await client.breakAt(folder.at(source));
+    await client.breakAt(folder.at(source), LINE);
     const response = http(url);
     await until('the breakpoint', () => client.pauses === 1);
     return { client, response };

@@ -6,16 +6,20 @@ type Step =
   | { readonly kind: 'file'; readonly name: string; readonly content: string }
   | { readonly kind: 'command'; readonly line: string; readonly output: string };
 
+/** The commands of a `console` block, each with the lines below it. */
+export function commandsIn(block: string): { readonly line: string; readonly output: string }[] {
+  return block
+    .split(/^\$ /m)
+    .slice(1)
+    .map((text) => {
+      const [line = '', ...output] = text.split('\n');
+      return { line, output: output.join('\n') };
+    });
+}
+
 function stepsOf(page: string): readonly Step[] {
   return [...page.matchAll(/^```(\w*)\n(.*?)^```$/gms)].flatMap(([, language, content = '']): Step[] => {
-    if (language === 'console')
-      return content
-        .split(/^\$ /m)
-        .slice(1)
-        .map((text) => {
-          const [line = '', ...output] = text.split('\n');
-          return { kind: 'command', line, output: output.join('\n') };
-        });
+    if (language === 'console') return commandsIn(content).map((one) => ({ kind: 'command', ...one }));
     const name = /^\/\/ (\S+)\n/.exec(content)?.[1];
     if (name === undefined) throw new Error(`this block is neither a file nor commands:\n${content}`);
     return [{ kind: 'file', name, content }];

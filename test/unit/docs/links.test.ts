@@ -7,6 +7,7 @@ import { dirname, join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { manifestOf } from '../../../src/hosting/host/releases/package-copy.ts';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
+import { PROJECT_PAGE, stepsByHeading } from '../../e2e/project-steps.ts';
 import { tutorialSteps } from '../../e2e/tutorial-steps.ts';
 import * as manual from '../../setup/manual.ts';
 import { pageNames, slugOf } from './page-names.ts';
@@ -119,6 +120,12 @@ describe('the commands that tests read from the manual', () => {
   it('include the steps of the tutorial, and the project of the README', () => {
     expect(tutorialSteps().map(({ kind }) => kind)).toContain('file');
     expect(manual.readmeProjectArguments()).toContain('--template');
+  });
+
+  it('include the sections of the whole project that its test names', () => {
+    expect([...stepsByHeading(PROJECT_PAGE).keys()]).toEqual(
+      expect.arrayContaining(['Develop', 'Release with a canary', 'Maintenance']),
+    );
   });
 });
 
