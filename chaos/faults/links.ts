@@ -154,8 +154,7 @@ export function narrow(
   return linkFault(network, { kind: 'bandwidth', target, lanes, toxics, signal, measure });
 }
 
-// ---- what they have in common
-// ---------------------------------------------------------------------------------------
+// ---- what they have in common -----------------------------------------------------------------------------
 
 /** A lane and what was sent over it while the fault was there. */
 export interface Watched {

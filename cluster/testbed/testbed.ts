@@ -124,8 +124,7 @@ export class Testbed {
     this.signal.throwIfAborted();
   }
 
-  // ---- members
-  // ------------------------------------------------------------------------------------------------------
+  // ---- members --------------------------------------------------------------------------------------------
 
   /** The configuration with only those processes that take part now. */
   protected get present(): LocalCluster {
@@ -163,8 +162,7 @@ export class Testbed {
     return logTail(join(this.directory, id), LOG_LINES).replaceAll('\n', ' | ');
   }
 
-  // ---- processes
-  // ----------------------------------------------------------------------------------------------------
+  // ---- processes ------------------------------------------------------------------------------------------
 
   /** Undefined: it does not run. */
   pid(id: string): number | undefined {
@@ -286,8 +284,7 @@ export class Testbed {
     return readFileSync(this.logPath(id)).subarray(mark).toString('utf8');
   }
 
-  // ---- observation
-  // --------------------------------------------------------------------------------------------------
+  // ---- observation ----------------------------------------------------------------------------------------
 
   /** A replica's own status; undefined: it does not respond. */
   async status(id: string): Promise<Replica | undefined> {

@@ -132,8 +132,7 @@ export class HostMachine {
     return this.#cgroup.exists;
   }
 
-  // ---- faults
-  // -------------------------------------------------------------------------------------------------------
+  // ---- faults ---------------------------------------------------------------------------------------------
 
   /** Stops all its processes. Its kernel still acknowledges packets. */
   freeze(): void {

@@ -172,8 +172,7 @@ export class LeaderCalls implements LeaderService {
     return until(clock, attempt, { everyMs: POLL_MS, timeoutMs: endMs - clock.now() });
   }
 
-  // ---- for triggers
-  // -------------------------------------------------------------------------------------------------
+  // ---- for triggers ---------------------------------------------------------------------------------------
 
   /** Returns the id that {@link submit} gives a call with this key. */
   idOf(uid: FunctionUid, key: readonly string[]): Promise<CallId> {
@@ -241,8 +240,7 @@ export class LeaderCalls implements LeaderService {
     };
   }
 
-  // ---- the store
-  // ----------------------------------------------------------------------------------------------------
+  // ---- the store ------------------------------------------------------------------------------------------
 
   async status(waitMs: number = STATUS_MS): Promise<QueueView> {
     const { clock } = this.#host.ports;

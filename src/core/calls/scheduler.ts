@@ -85,8 +85,7 @@ export class CallScheduler {
     this.#options = options;
   }
 
-  // ---- queries
-  // ------------------------------------------------------------------------------------------------------
+  // ---- queries --------------------------------------------------------------------------------------------
 
   get size(): number {
     return this.#calls.size;
@@ -127,8 +126,7 @@ export class CallScheduler {
     return this.#timers.first?.wakeMs ?? Number.POSITIVE_INFINITY;
   }
 
-  // ---- the store and the functions
-  // ----------------------------------------------------------------------------------
+  // ---- the store and the functions ------------------------------------------------------------------------
 
   /** Call this when all records up to this one were passed to {@link record}. */
   followed(seq: number): void {
@@ -204,8 +202,7 @@ export class CallScheduler {
     return orphans;
   }
 
-  // ---- data planes
-  // --------------------------------------------------------------------------------------------------
+  // ---- data planes ----------------------------------------------------------------------------------------
 
   /** Begins a roll call. Call this about once a second, and only while the leader can reach the bus. */
   rollCall(live: readonly DataPlaneId[], isLost: (id: DataPlaneId) => boolean = () => false): void {
@@ -283,8 +280,7 @@ export class CallScheduler {
     });
   }
 
-  // ---- internals
-  // ----------------------------------------------------------------------------------------------------
+  // ---- internals ------------------------------------------------------------------------------------------
 
   /**
    * Assigns due calls. A queue that gets one goes to the end of the set, where this loop meets it again

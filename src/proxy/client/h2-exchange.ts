@@ -155,8 +155,7 @@ export class H2Exchange implements Exchange {
     else if (phase === 'head') this.#handlers.onFailure(failure, error);
   }
 
-  // ---- events of the stream
-  // -----------------------------------------------------------------------------------------
+  // ---- events of the stream -------------------------------------------------------------------------------
 
   #onInterim(raw: readonly string[]): void {
     const status = statusOf(raw);
@@ -199,8 +198,7 @@ export class H2Exchange implements Exchange {
     this.#complete(stream);
   }
 
-  // ---- ends
-  // ---------------------------------------------------------------------------------------------------------
+  // ---- ends -----------------------------------------------------------------------------------------------
 
   #complete(stream: ClientHttp2Stream): void {
     // The sandbox may respond before it has read the whole request, and then does not want the rest.

@@ -82,8 +82,7 @@ export class MuxStream {
     this.#events = events;
   }
 
-  // ---- for its user
-  // -------------------------------------------------------------------------------------------------
+  // ---- for its user ---------------------------------------------------------------------------------------
 
   /**
    * Sets the handlers of a new stream. A worker must call this before it returns to the event loop, unless it
@@ -166,8 +165,7 @@ export class MuxStream {
     this.#carrier.remove(this);
   }
 
-  // ---- sending
-  // ------------------------------------------------------------------------------------------------------
+  // ---- sending --------------------------------------------------------------------------------------------
 
   get queuedBytes(): number {
     return this.#queuedBytes;
@@ -213,8 +211,7 @@ export class MuxStream {
     if (this.isReady) this.#carrier.schedule(this);
   }
 
-  // ---- receiving
-  // ----------------------------------------------------------------------------------------------------
+  // ---- receiving ------------------------------------------------------------------------------------------
 
   /** @throws MuxError */
   onFrame(type: FrameType, payload: Buffer): void {

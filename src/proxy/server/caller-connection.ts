@@ -144,8 +144,7 @@ export class CallerConnection implements Carrier {
     return (this.#remoteAddress ??= callerAddressOf(this.#socket));
   }
 
-  // ---- requests
-  // -----------------------------------------------------------------------------------------------------
+  // ---- requests -------------------------------------------------------------------------------------------
 
   #readOn(bytes: Buffer): void {
     this.#resume();
@@ -270,8 +269,7 @@ export class CallerConnection implements Carrier {
     refused.respond(status, headers, body);
   }
 
-  // ---- answers
-  // ------------------------------------------------------------------------------------------------------
+  // ---- answers --------------------------------------------------------------------------------------------
 
   /** Sends a response only when those of all earlier requests have been sent (CN1). */
   onAnswer(inbound: Inbound): void {
@@ -352,8 +350,7 @@ export class CallerConnection implements Carrier {
     if (answer !== undefined) inNextTurn(() => answer.resume());
   }
 
-  // ---- ends
-  // ---------------------------------------------------------------------------------------------------------
+  // ---- ends -----------------------------------------------------------------------------------------------
 
   /**
    * Ends the connection after its last response (CN3).
@@ -437,8 +434,7 @@ export class CallerConnection implements Carrier {
     else this.#onUnreadable(new ProtocolError('timed out reading the request headers', REFUSALS.tooSlow));
   }
 
-  // ---- flow
-  // ---------------------------------------------------------------------------------------------------------
+  // ---- flow -----------------------------------------------------------------------------------------------
 
   #pause(): void {
     if (this.#isPaused) return;

@@ -68,16 +68,14 @@ export class StepChecks implements Checks {
     throw new Error(`at ${this.#world.nowMs.toFixed(1)} ms: ${promise}`);
   }
 
-  // ---- R3: a create command starts at most one sandbox
-  // --------------------------------------------------------------
+  // ---- R3: a create command starts at most one sandbox ----------------------------------------------------
 
   onStart(sandbox: SandboxId): void {
     if (this.started.has(sandbox)) this.broken(`R3: ${sandbox} is started twice`);
     this.started.add(sandbox);
   }
 
-  // ---- paused sandboxes
-  // ---------------------------------------------------------------------------------------------
+  // ---- paused sandboxes -----------------------------------------------------------------------------------
 
   onResume({ sandbox, spec }: CreateSandbox, { create }: Running): void {
     this.onStart(sandbox);
@@ -94,8 +92,7 @@ export class StepChecks implements Checks {
     if (create.isLimited) this.broken(`PA2: ${id} dispatches to ${sandbox}, which was paused`);
   }
 
-  // ---- R4: nobody obeys an older leader
-  // -----------------------------------------------------------------------------
+  // ---- R4: nobody obeys an older leader -------------------------------------------------------------------
 
   onWorkerSees(worker: WorkerId, fence: Fence): void {
     const known = this.#seen.get(worker) ?? NO_FENCE;
@@ -117,8 +114,7 @@ export class StepChecks implements Checks {
     this.#shown.set(dataPlane, fence);
   }
 
-  // ---- R5: acknowledged registrations are kept
-  // ----------------------------------------------------------------------
+  // ---- R5: acknowledged registrations are kept ------------------------------------------------------------
 
   onApplied(replica: ReplicaId, index: number, command: MetadataCommand): void {
     if (!this.#world.registry.onApplied(index, command))
@@ -130,8 +126,7 @@ export class StepChecks implements Checks {
       this.broken(`R5: ${dataPlane.id} does not know ${request.address}, which was acknowledged before`);
   }
 
-  // ---- R2: no sandbox ends because a leader does not know it yet
-  // ----------------------------------------------------
+  // ---- R2: no sandbox ends because a leader does not know it yet ------------------------------------------
 
   /**
    * Ready, of a revision that its function has: while it has no traffic, a data plane may follow the routes
@@ -257,8 +252,7 @@ export class StepChecks implements Checks {
     }
   }
 
-  // ---- R7, R8, owners and the limit
-  // ---------------------------------------------------------------------------------
+  // ---- R7, R8, owners and the limit -----------------------------------------------------------------------
 
   onReport(dataPlane: DataPlaneMember, report: DataPlaneReport): void {
     this.#traffic.onReport(incarnationOf(dataPlane), report);

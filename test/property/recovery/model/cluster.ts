@@ -109,8 +109,7 @@ export class Cluster implements World, TestCluster<void> {
     for (const id of this.dataPlaneIds) this.startDataPlane(id);
   }
 
-  // ---- leaders
-  // ------------------------------------------------------------------------------------------------------
+  // ---- leaders --------------------------------------------------------------------------------------------
 
   /** Who was elected last, while it lives. */
   get leader(): LeaderProcess | undefined {
@@ -188,8 +187,7 @@ export class Cluster implements World, TestCluster<void> {
     for (const leader of this.#leaders.values()) leader.wake();
   }
 
-  // ---- members
-  // ------------------------------------------------------------------------------------------------------
+  // ---- members --------------------------------------------------------------------------------------------
 
   replica(id: string): ReplicaProcess | undefined {
     return this.#replicas.get(id)?.process;
@@ -283,8 +281,7 @@ export class Cluster implements World, TestCluster<void> {
     this.queue.after(SAVE_MS, () => this.#saveTables());
   }
 
-  // ---- what users do
-  // ------------------------------------------------------------------------------------------------
+  // ---- what users do --------------------------------------------------------------------------------------
 
   deploy(name: FunctionName, knobs: SpecKnobs, how: DeployOptions): void {
     this.registrar.deploy(name, this.#specs.next(name, knobs), how);
@@ -331,8 +328,7 @@ export class Cluster implements World, TestCluster<void> {
     return request;
   }
 
-  // ---- the truth
-  // ----------------------------------------------------------------------------------------------------
+  // ---- the truth ------------------------------------------------------------------------------------------
 
   get startedCount(): number {
     return this.checks.started.size;

@@ -142,8 +142,7 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     this.#open.clear();
   }
 
-  // ---- from the leader
-  // ----------------------------------------------------------------------------------------------
+  // ---- from the leader ------------------------------------------------------------------------------------
 
   onBeacon(beacon: Beacon): void {
     if (!this.#see(beacon.fence)) return;
@@ -227,8 +226,7 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     });
   }
 
-  // ---- to the leader
-  // ------------------------------------------------------------------------------------------------
+  // ---- to the leader --------------------------------------------------------------------------------------
 
   /** Whoever leads the term that this one knows, when it is reached; `reply` goes the same way back. */
   #ask(stream: Stream, run: (leader: LeaderMember, reply: (deliver: () => void) => void) => void): void {
@@ -295,8 +293,7 @@ export class DataPlaneProcess implements ExchangingDataPlane {
     this.#tell(report);
   }
 
-  // ---- requests
-  // -----------------------------------------------------------------------------------------------------
+  // ---- requests -------------------------------------------------------------------------------------------
 
   /** False: it is down. */
   call(request: Request): boolean {

@@ -171,8 +171,7 @@ export class LeaderProcess implements LeaderMember {
     this.#toDataPlanes('beacons', (dataPlane) => dataPlane.onBeacon(beacon));
   }
 
-  // ---- metadata
-  // -----------------------------------------------------------------------------------------------------
+  // ---- metadata -------------------------------------------------------------------------------------------
 
   applied(change: FunctionChange): void {
     this.core.applied(change, this.#world.nowMs);

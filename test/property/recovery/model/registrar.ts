@@ -89,8 +89,7 @@ export class Registrar {
     this.#wish({ kind: 'delete-function', name }, false, insists);
   }
 
-  // ---- the client
-  // ---------------------------------------------------------------------------------------------------
+  // ---- the client -----------------------------------------------------------------------------------------
 
   #wish(change: Change, trial: boolean, insists: boolean): void {
     this.#ask({ mutation: this.mutations.begin(change.name), change, trial, insists }, undefined);
@@ -130,8 +129,7 @@ export class Registrar {
     this.#options.queue.after(AGAIN_MS, () => this.#ask(again, isRefused ? undefined : sent));
   }
 
-  // ---- the leader
-  // ---------------------------------------------------------------------------------------------------
+  // ---- the leader -----------------------------------------------------------------------------------------
 
   *#change(leader: LeaderProcess, { change, trial }: Wish, requestId: RequestId): Coroutine<Reply> {
     const asked = { requestId, ifGeneration: undefined };

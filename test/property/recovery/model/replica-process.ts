@@ -90,8 +90,7 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
     this.leading = undefined;
   }
 
-  // ---- what a leader needs of its replica
-  // ---------------------------------------------------------------------------
+  // ---- what a leader needs of its replica -----------------------------------------------------------------
 
   get isLeader(): boolean {
     return this.#alive && this.#status.role === 'leader';
@@ -126,8 +125,7 @@ export class ReplicaProcess implements ReplicaMember, LeaderHost {
     return begun;
   }
 
-  // ---- the world
-  // ----------------------------------------------------------------------------------------------------
+  // ---- the world ------------------------------------------------------------------------------------------
 
   /** The connection that everything but Raft goes over. */
   setBulk(up: boolean): void {

@@ -142,8 +142,7 @@ export class BusChecks {
     else this.#obeyed.set(worker, fence);
   }
 
-  // ---- R2: no sandbox ends because a leader does not know it yet
-  // ----------------------------------------------------
+  // ---- R2: no sandbox ends because a leader does not know it yet ------------------------------------------
 
   /** The sender, while it is the one that everybody obeys. */
   #leading(from: string, fence: Fence): ControlPlane | undefined {

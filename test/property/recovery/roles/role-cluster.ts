@@ -176,8 +176,7 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     return clusterStateOf(this);
   }
 
-  // ---- leaders
-  // ------------------------------------------------------------------------------------------------------
+  // ---- leaders --------------------------------------------------------------------------------------------
 
   /** Of those who take themselves for it, whoever was elected last. */
   get leader(): SimReplica | undefined {
@@ -266,8 +265,7 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     });
   }
 
-  // ---- members
-  // ------------------------------------------------------------------------------------------------------
+  // ---- members --------------------------------------------------------------------------------------------
 
   #worker(id: WorkerId): SimWorker {
     return found(this.world.workers, id);
@@ -315,8 +313,7 @@ export class RoleCluster implements TestCluster<Promise<void>> {
     if (worker.process?.alive === true) worker.failingStarts = times;
   }
 
-  // ---- what users do
-  // ------------------------------------------------------------------------------------------------
+  // ---- what users do --------------------------------------------------------------------------------------
 
   deploy(name: FunctionName, knobs: SpecKnobs, how: DeployOptions): void {
     this.registrar.deploy(name, this.#specs.next(name, knobs), how);
