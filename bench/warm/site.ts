@@ -142,12 +142,13 @@ function caddy(bench: Bench, root: string): Promise<Server> {
   }));
 }
 
-/** One process, like the one data plane. */
+/** One process, like the one data plane. The default group of conda-forge's build does not exist on Debian. */
 function nginx(bench: Bench, root: string): Promise<Server> {
   const scratch = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
   return baseline(bench, 'nginx', (home, port) => ({
     config: `daemon off;
       master_process off;
+      user root root;
       pid ${home}/pid;
       events {}
       http {
