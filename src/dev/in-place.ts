@@ -51,6 +51,8 @@ export class ProgramFiles {
   #stamps: ReadonlyMap<string, Stamp> = new Map();
   readonly #strikes = new Map<string, number>();
   #start = { fromMs: Infinity, toMs: 0 };
+  /** The times of the latest starts in a row during which packages were installed. */
+  readonly #installingStarts = new Set<number>();
   #count = 0;
 
   /**
@@ -60,10 +62,7 @@ export class ProgramFiles {
    */
   hasChanged(sources: Sources, isBroken: boolean, volumes: readonly string[] = []): boolean {
     const stamps = stampsOf(sources, volumes);
-    const isDuringStart = (path: string): boolean => {
-      const time = stamps.get(path)?.changedMs ?? 0;
-      return time >= this.#start.fromMs && time <= this.#start.toMs;
-    };
+    const isDuringStart = (path: string): boolean => this.#isDuringStart(stamps.get(path)?.changedMs ?? 0);
     const different = [...new Set([...stamps.keys(), ...this.#stamps.keys()])].filter(
       (path) => !isDeepStrictEqual(stamps.get(path), this.#stamps.get(path)),
     );
@@ -92,6 +91,13 @@ export class ProgramFiles {
     return true;
   }
 
+  /** @returns whether an installation calls for a new start. The command may have its own, as in `npm install && npm start` */
+  noteInstallation(atMs: number): boolean {
+    if (this.#isDuringStart(atMs)) this.#installingStarts.add(this.#start.fromMs);
+    else this.#installingStarts.clear();
+    return this.#installingStarts.size < MAX_STRIKES;
+  }
+
   /** The same until the next change. */
   get version(): number {
     return this.#count;
@@ -114,6 +120,10 @@ export class ProgramFiles {
     const effect =
       names.length === 1 ? 'is written by the program, so its' : 'are written by the program, so their';
     return [`${listed(names)} ${effect} changes cause no restart`];
+  }
+
+  #isDuringStart(atMs: number): boolean {
+    return atMs >= this.#start.fromMs && atMs <= this.#start.toMs;
   }
 
   #isOutput(path: string): boolean {

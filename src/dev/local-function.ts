@@ -123,14 +123,15 @@ export class LocalFunction {
     due.isEdited ||= concern === 'source' || isCode(path);
     // A change during a failed start may be the program's own.
     const mayRepair = (this.#last?.error !== undefined || this.#isFailing) && atMs > this.#updatedMs;
-    const isRestart = this.#isRestartedFor(concern) && this.#described.dev === undefined;
+    const isRestart = this.#isRestartedFor(concern, atMs) && this.#described.dev === undefined;
     due.mustStart ||= mayRepair || isRestart;
   }
 
   /** A built function writes only in its copy, so each change of the project is an edit. */
-  #isRestartedFor(concern: Concern): boolean {
+  #isRestartedFor(concern: Concern, atMs: number): boolean {
     const { isBuilt, isCopied } = this.#inputs?.code ?? {};
-    return isBuilt === true ? concern === 'source' && !isCopied : concern === 'package' && isCopied === false;
+    if (isBuilt === true) return concern === 'source' && !isCopied;
+    return concern === 'package' && isCopied === false && this.#files.noteInstallation(atMs);
   }
 
   async update(): Promise<void> {

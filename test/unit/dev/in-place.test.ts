@@ -1,5 +1,6 @@
 /** Which changes in its directory restart a program that runs in place. */
 import { rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ProgramFiles } from '../../../src/dev/in-place.ts';
 import { Folder } from '../cli/folder.ts';
@@ -92,4 +93,12 @@ it('a build in the command causes no endless restarts, and a later edit of its o
   };
   await expect.poll(editRestarts, { interval: 10 }).toBe(true);
   expect(files.notices).toEqual([]);
+});
+
+it('an installation in the command causes no endless restarts, and a later one by the user still counts', async () => {
+  const install = (): Promise<number> => sleep(5).then(() => Date.now());
+  const restarted: boolean[] = [];
+  for (let n = 0; n < 4; n++) restarted.push(files.noteInstallation(await files.whileStarting(install)));
+  expect(restarted).toEqual([true, true, false, false]);
+  expect(files.noteInstallation(Date.now() + 60_000)).toBe(true);
 });
