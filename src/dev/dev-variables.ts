@@ -16,7 +16,7 @@ const LOCAL = '.local';
 export interface LocalAssignments {
   /** From files that `envFile` names. As in a deployment, the key `env` overrides them. */
   readonly belowEnv: readonly Assignment[];
-  readonly aboveEnv: readonly Assignment[];
+  readonly aboveEnv: readonly (Assignment & { readonly file: string })[];
 }
 
 /** In rising rank. They need not exist. */
@@ -97,6 +97,11 @@ export class VariableFiles {
 function assignmentsIn(file: string): readonly Assignment[] {
   const shown = relative('.', file);
   return parseAssignments(readTextFile(shown), shown);
+}
+
+/** A `.env` is shared, and often has production's `NODE_ENV`. Only `.env.local` changes that of a development server. */
+export function forDevServer(assignments: LocalAssignments['aboveEnv']): readonly Assignment[] {
+  return assignments.filter(({ name, file }) => name !== 'NODE_ENV' || file.endsWith(LOCAL));
 }
 
 /** One line for each value of `NODE_ENV`. */

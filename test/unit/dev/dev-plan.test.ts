@@ -78,6 +78,14 @@ describe('the key dev', () => {
   });
 
   it.each([
+    ['.env', 'development'],
+    ['.env.local', 'production'],
+  ])('with NODE_ENV=production in %s runs as %s', async (file, NODE_ENV) => {
+    const { functions } = await planOf({ 'baton.yaml': 'dev: vite', [file]: 'NODE_ENV=production' });
+    expect(functions).toMatchObject([{ document: { env: { NODE_ENV } } }]);
+  });
+
+  it.each([
     [scripts({ dev: 'next dev' }), 'npm run dev'],
     [scripts({ dev: 'next dev -p 3000' }), 'npm run dev -- --port $PORT'],
     [scripts({ dev: 'vite dev' }), 'npm run dev -- --port $PORT --host $HOST'],
