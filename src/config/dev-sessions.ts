@@ -1,5 +1,5 @@
 /** Each running `baton dev` leaves a file with the address and the token of its API, which `--dev` finds. */
-import { lstatSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { BatonError } from '../lib/errors.ts';
 import { writeAtomically } from '../os/atomic-file.ts';
@@ -17,6 +17,8 @@ export interface DevSession {
 /** No variable moves it, because two terminals may have different ones. */
 const DIRECTORY = `/tmp/baton-dev-sessions-${process.getuid?.()}`;
 const fileOf = (pid: number): string => join(DIRECTORY, `${pid}.json`);
+/** The links of this process's reservations. */
+const reserved = new Set<string>();
 
 /**
  * @returns the flag that selects this session in its project
@@ -30,6 +32,32 @@ export function announceDevSession(session: DevSession): string {
   writeAtomically(fileOf(session.pid), JSON.stringify(session), { mode: 0o600, isDurable: false });
   process.on('exit', () => rmSync(fileOf(session.pid), { force: true }));
   return isShared ? `--server ${session.server}` : '--dev';
+}
+
+/**
+ * Keeps other sessions from choosing an inspector's port, which is closed until its function listens.
+ * @returns false: a running session has it
+ * @throws BatonError `io`
+ */
+export function reservePort(port: number): boolean {
+  ensureOwnDirectory(DIRECTORY);
+  // A link gets its name and its content in one step.
+  const link = join(DIRECTORY, `${port}.port`);
+  try {
+    process.kill(Number(readlinkSync(link)), 0);
+    return false;
+  } catch (error) {
+    // Its session has ended.
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') rmSync(link, { force: true });
+  }
+  try {
+    symlinkSync(String(process.pid), link);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'EEXIST';
+  }
+  if (reserved.size === 0) process.on('exit', () => reserved.forEach((one) => rmSync(one, { force: true })));
+  reserved.add(link);
+  return true;
 }
 
 /** The running sessions of this user. */

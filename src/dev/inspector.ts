@@ -7,6 +7,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { usage } from '../cli/arguments/usage.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
+import { reservePort } from '../config/dev-sessions.ts';
 import { packageDirectory } from '../packaging/files/project-root.ts';
 import type { Packaged } from '../packaging/packaged.ts';
 import { withOneSandbox } from './dev-command.ts';
@@ -114,7 +115,7 @@ export class Inspectors {
     const name = String(document.name);
     const preload = join(this.#directory, name, 'inspect.cjs');
     if (!this.#ports.has(name)) {
-      while (this.#next < LAST_PORT && !(await isFree(this.#next))) this.#next++;
+      while (this.#next < LAST_PORT && !((await isFree(this.#next)) && reservePort(this.#next))) this.#next++;
       mkdirSync(join(this.#directory, name, 'claims'), { recursive: true });
       writeFileSync(preload, `const PORT = ${this.#next};${PRELOAD}`);
       this.#ports.set(name, this.#next++);
