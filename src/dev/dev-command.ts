@@ -11,7 +11,7 @@ import { shell } from '../packaging/programs/start-command.ts';
 
 type Document = Described['document'];
 
-/** Set for the command, so that `baton dev` refuses to start below itself. */
+/** Set in its sandboxes, so that `baton dev` refuses to start below itself. */
 export const INSIDE_DEV = 'BATON_DEV_COMMAND';
 export const PORT_HINT =
   'its command must listen on $PORT, as in dev: npm run dev -- --port $PORT --host $HOST';
@@ -37,12 +37,11 @@ export function withDevCommand(described: Described, line: string): Described {
   const directory = path !== undefined && statOf(path)?.isDirectory() === true ? path : base;
   if (startsBatonDev(line, directory))
     throw usage(`${where}dev`, `${line} starts baton dev`, 'name the server itself, such as dev: next dev');
-  const [sh = '', flag = '', script = ''] = shell(directory, line);
   const kept = Object.entries(document).filter(([key]) => !OF_CODE.includes(key));
   return {
     ...described,
     path: directory,
-    document: { ...Object.fromEntries(kept), command: [sh, flag, `export ${INSIDE_DEV}=1; ${script}`] },
+    document: { ...Object.fromEntries(kept), command: shell(directory, line) },
     buildKeys: { procfile: described.buildKeys?.procfile, build: false },
   };
 }

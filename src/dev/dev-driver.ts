@@ -11,6 +11,7 @@ import type {
 import { PlainPlaces } from '../sandbox/process/plain-places.ts';
 import { ProcessDriver, type ProcessDriverOptions } from '../sandbox/process/process-driver.ts';
 import type { DevSandboxes } from './cluster.ts';
+import { INSIDE_DEV } from './dev-command.ts';
 import { MAX_GRACE_MS } from './dev-tasks.ts';
 import { steadyAddress } from './steady-address.ts';
 
@@ -39,7 +40,7 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
   override async start(request: StartRequest): Promise<StartedSandbox> {
     const sandbox: Sandbox = { request };
     this.#sandboxes.set(request.sandbox, sandbox);
-    const started = await super.start(request);
+    const started = await super.start(withMark(request));
     if (request.task !== undefined || !this.devServers.has(request.name)) return started;
     const { address, close } = await steadyAddress(started.address);
     sandbox.close = close;
@@ -108,4 +109,11 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
   runsIn(directory: string): boolean {
     return [...this.#sandboxes.values()].some(({ request }) => contains(directory, request.artifactDir));
   }
+}
+
+/** A start script may be `baton dev`, which would start it again without end. A command of `baton run` may do so once. */
+function withMark(request: StartRequest): StartRequest {
+  if (request.task?.kind === 'run') return request;
+  const { spec } = request;
+  return { ...request, spec: { ...spec, env: [...spec.env, { name: INSIDE_DEV, value: '1' }] } };
 }

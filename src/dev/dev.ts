@@ -46,8 +46,8 @@ export async function runDev(
   startDevCluster: StartDevCluster,
 ): Promise<void> {
   if (process.env[INSIDE_DEV] !== undefined)
-    throw new BatonError('invalid-argument', 'the command of the key dev starts baton dev', {
-      hint: 'name the server itself, such as dev: next dev',
+    throw new BatonError('invalid-argument', 'a function of baton dev starts baton dev again', {
+      hint: 'name the server itself in baton.yaml, such as dev: next dev',
     });
   const output = new OwnOutput(given);
   const { terminal } = output;

@@ -86,3 +86,10 @@ it('stops a function that has left the project', async () => {
   folder.write({ 'baton.yaml': 'path: nightly.js' });
   await expect.poll(async () => (await http(web)).status).toBe(404);
 });
+
+it('does not start below itself, whichever command of a function starts it', async () => {
+  // The inner one has no function, so that a failure of this test does not repeat without end.
+  const command = [process.execPath, batonProgram(), 'dev', 'absent.js'];
+  folder.write({ 'baton.yaml': `name: again\npath: web\ncommand: ${JSON.stringify(command)}` });
+  await dev.printed(/starts baton dev again/);
+});
