@@ -20,7 +20,17 @@ export const PORT_HINT =
 const DEFAULTS = { startTimeoutMs: 30_000 };
 const MEMORY_LIMIT_MIB = 16_384;
 /** These describe the deployed code. */
-const OF_CODE = ['image', 'artifact', 'parts', 'runtime', 'entry', 'args', 'user', 'assets', 'lambda'];
+const OF_CODE = new Set([
+  'image',
+  'artifact',
+  'parts',
+  'runtime',
+  'entry',
+  'args',
+  'user',
+  'assets',
+  'lambda',
+]);
 
 const BATON_DEV = /\bbaton(?:\.[jt]s|@\S*)?['"]?(?:\s+-\S*)*\s+['"]?dev(?![\w:./-])/;
 const RUNS_SCRIPTS = /\b(?:npm|pnpm|yarn|bun|run-[ps]|npm-run-all2?|concurrently|turbo|nx|lerna)\b|--run\b/;
@@ -37,7 +47,7 @@ export function withDevCommand(described: Described, line: string): Described {
   const directory = path !== undefined && statOf(path)?.isDirectory() === true ? path : base;
   if (startsBatonDev(line, directory))
     throw usage(`${where}dev`, `${line} starts baton dev`, 'name the server itself, such as dev: next dev');
-  const kept = Object.entries(document).filter(([key]) => !OF_CODE.includes(key));
+  const kept = Object.entries(document).filter(([key]) => !OF_CODE.has(key));
   return {
     ...described,
     path: directory,
@@ -56,7 +66,7 @@ export function scriptsOf(line: string, directory: string): readonly string[] {
     if (RUNS_MEMBERS.test(one)) for (const member of membersOf(home)) homes.add(member);
     for (const at of RUNS_SCRIPTS.test(one) ? homes : [])
       for (const [name, script] of Object.entries(manifestOf(at).scripts ?? {}))
-        if (words.some((word) => namesScript(word, name))) lines.add(String(script));
+        if (words.some((word) => namesScript(word, name))) lines.add(script);
     for (const file of words.filter((word) => word.endsWith('.sh')).map((word) => join(directory, word)))
       if ((statOf(file)?.size ?? Infinity) < MAX_SCRIPT_BYTES)
         lines.add(textOf(file).replaceAll(/^\s*#.*/gm, ''));

@@ -111,7 +111,10 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
   }
 }
 
-/** A start script may be `baton dev`, which would start it again without end. A command of `baton run` may do so once. */
+/**
+ * A start script may be `baton dev`, which would start it again without end. A command of `baton run` may do
+ * so once.
+ */
 function withMark(request: StartRequest): StartRequest {
   if (request.task?.kind === 'run') return request;
   const { spec } = request;

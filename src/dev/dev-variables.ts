@@ -99,7 +99,10 @@ function assignmentsIn(file: string): readonly Assignment[] {
   return parseAssignments(readTextFile(shown), shown);
 }
 
-/** A `.env` is shared, and often has production's `NODE_ENV`. Only `.env.local` changes that of a development server. */
+/**
+ * A `.env` is shared, and often has production's `NODE_ENV`. Only `.env.local` changes that of a development
+ * server.
+ */
 export function forDevServer(assignments: LocalAssignments['aboveEnv']): readonly Assignment[] {
   return assignments.filter(({ name, file }) => name !== 'NODE_ENV' || file.endsWith(LOCAL));
 }

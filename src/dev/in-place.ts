@@ -91,7 +91,10 @@ export class ProgramFiles {
     return true;
   }
 
-  /** @returns whether an installation calls for a new start. The command may have its own, as in `npm install && npm start` */
+  /**
+   * Whether an installation calls for a new start. The command may install too, as `npm install && npm start`
+   * does.
+   */
   noteInstallation(atMs: number): boolean {
     if (this.#isDuringStart(atMs)) this.#installingStarts.add(this.#start.fromMs);
     else this.#installingStarts.clear();
