@@ -142,7 +142,9 @@ function caddy(bench: Bench, root: string): Promise<Server> {
   }));
 }
 
-/** One process, like the one data plane. The default group of conda-forge's build does not exist on Debian. */
+/**
+ * One process, like the one data plane. The default group of conda-forge's build does not exist on Debian.
+ */
 function nginx(bench: Bench, root: string): Promise<Server> {
   const scratch = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
   return baseline(bench, 'nginx', (home, port) => ({

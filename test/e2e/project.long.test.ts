@@ -1,7 +1,7 @@
 /**
  * Runs docs/start/project.md in one shell, with PostgreSQL and a receiver of alerts. Each line that the page
- * shows must be in the command's output, where `…` stands for any text. Only the ports are replaced. The tests
- * run in order, and need the npm registry.
+ * shows must be in the command's output, where `…` stands for any text. Only the ports are replaced. The
+ * tests run in order, and need the npm registry.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -111,7 +111,8 @@ describe.runIf(POSTGRES_BIN !== undefined)('the life of the example project', { 
 
   it('begins under baton dev, where a request waits at a breakpoint', async () => {
     const [setup, start, order, ...others] = page.get('Develop') ?? [];
-    assert.ok(setup && order && start?.command?.startsWith('baton dev --port 3000 '));
+    assert.ok(setup && order && start?.command !== undefined);
+    assert.ok(start.command.startsWith('baton dev --port 3000 '));
     await take(setup);
 
     ports.set('3000', String(await freePorts('127.0.0.1', 1)));
