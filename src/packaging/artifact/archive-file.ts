@@ -52,7 +52,10 @@ export class ArchiveFile {
   }
 }
 
-/** @throws BatonError `too-large` */
+/**
+ * Throws if an artifact of this many compressed bytes exceeds the limit.
+ * @throws BatonError `too-large`
+ */
 export function demandArtifactBytes(bytes: number): void {
   if (bytes <= limits.artifactBytes) return;
   throw new BatonError('too-large', `the artifact is over ${limits.artifactBytes / 1_048_576} MiB`, {

@@ -1,7 +1,8 @@
 /**
- * Compresses the parts of an artifact to gzip files on all cores, for parts.ts. Each block is deflated by
- * itself and ends at a byte boundary. So the blocks form one ordinary stream (RFC 1951, 3.2.3), which does
- * not depend on the number of threads.
+ * Compresses the parts of an artifact to gzip files on all cores, for parts.ts. A part is one of the archives
+ * into which a large artifact is split. Its bytes arrive in blocks, each of which is deflated by itself and
+ * ends at a byte boundary. So the results, put one after another, form one ordinary deflate stream (RFC 1951,
+ * 3.2.3), which does not depend on the number of threads.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -10,10 +11,14 @@ import { ArchiveFile, type Archive } from './archive-file.ts';
 
 /** The gzip header (RFC 1952, 2.3): deflate, without flags and time, from an unknown system. */
 const HEADER = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
+/** An empty deflate block that is marked as the last one. It ends the stream. */
 const EMPTY_LAST_BLOCK = [3, 0];
 const OPTIONS = { level: 4, finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 262_144 };
 /** One thread reads and hashes the files, and cannot keep more threads than these busy. */
 const MAX_THREADS = 16;
+/**
+ * The number of blocks per thread that may wait to be written before reading pauses. It bounds the memory.
+ */
 const BLOCKS_PER_THREAD = 8;
 /**
  * The first bytes are compressed on the main thread, because this many take about as long as the start of a
@@ -74,6 +79,9 @@ export async function compress(contents: readonly Iterable<Buffer>[]): Promise<r
   return files.map((file) => file.finish());
 }
 
+/**
+ * Returns the end of a gzip file: the last block, then the CRC-32 and the length of the uncompressed bytes.
+ */
 function trailer(checksum: number, bytes: number): Buffer {
   const words = Buffer.alloc(8);
   words.writeUInt32LE(checksum, 0);
@@ -82,8 +90,8 @@ function trailer(checksum: number, bytes: number): Buffer {
 }
 
 /**
- * Whether a sample of the block does not shrink. Such blocks, as of images and archives, are stored as they
- * are, since deflate is slowest on them.
+ * Whether a block is compressed already, as those of images and archives are. The test is that a sample of it
+ * does not shrink. Such blocks are stored as they are, since deflate is slowest on them.
  */
 function isCompressed(block: Buffer): boolean {
   if (block.length < SAMPLE_BYTES) return false;
@@ -98,6 +106,7 @@ interface Thread {
   readonly waiting: ((result: Uint8Array | Error) => void)[];
 }
 
+/** Distributes blocks in turn among threads, which it starts when they are first needed. */
 class Deflater {
   readonly maxThreads = Math.min(availableParallelism(), MAX_THREADS);
   readonly #threads: Thread[] = [];

@@ -1,7 +1,9 @@
 /**
  * Refuses a directory with too many files by their names alone, before any of them is read or copied.
- * package-path.ts calls this for programs, and site-listing.ts for sites. The exact limit is checked later,
- * on the files of the artifact (sizes.ts).
+ * package-path.ts calls this for programs, which are functions that a command starts, and site-listing.ts for
+ * static sites. The exact limit is checked later, on the files of the artifact (sizes.ts).
+ *
+ * In this file, `home` is the directory's absolute path, and `shown` is its name in messages.
  */
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -15,8 +17,8 @@ type IsSkipped = (path: string, isDirectory: boolean) => boolean;
 
 /**
  * Returns the test for the entries of a program's directory that are not counted.
- * @param isBuilt whether the program is built, which installs its packages anew, and leaves out the hidden
- * directories of tools
+ * @param isBuilt whether baton builds the program. A build installs the packages anew, and leaves out the
+ * hidden directories of tools, so neither is counted.
  */
 export function skippedOfProgram(home: string, isBuilt: boolean): IsSkipped {
   const rules = existsSync(join(home, IGNORE_FILE)) ? ignoreRules(home, IGNORE_FILE) : undefined;

@@ -1,7 +1,9 @@
 /**
  * Checks the number and the size of an artifact's files against the limits, and creates notices about large
- * directories. Both name the directories or packages that account for the size, so that the user can leave
- * them out.
+ * directories. The errors and the notices name the directories or packages that account for the size, so that
+ * the user can leave them out.
+ *
+ * In this file, `home` is the absolute path of the function's directory, and `shown` is its name in messages.
  */
 import { sep } from 'node:path';
 import { BatonError } from '../../lib/errors.ts';
@@ -15,6 +17,7 @@ const LARGE_BYTES = 20 * MIB;
 const MAX_NAMED = 3;
 /** Captures the name of the innermost package of a path, since pnpm nests all packages in its store. */
 const PACKAGE = /^.*\/(?:node_modules|site-packages)\/((?:@[^/]+\/)?[^/]+)\//;
+/** Matches the files of NVIDIA's libraries, which PyTorch installs for GPUs. */
 const OF_CUDA = /\/site-packages\/(?:nvidia\/|torch\/lib\/libtorch_cuda)/;
 const HINT =
   'add files that the function does not need at run time to .batonignore, or deploy an image from a registry';
@@ -22,7 +25,7 @@ const MODEL_HINT = 'large models belong in a volume (examples/embeddings/README.
 const TORCH_HINT =
   'sandboxes have no GPU, so install torch without CUDA: add the line "--extra-index-url https://download.pytorch.org/whl/cpu" to requirements.txt, or that index to your package manager, and remove pins of nvidia and triton (examples/embeddings/README.md#weights-in-the-artifact)';
 
-/** The contents of an artifact, by their absolute paths, as a tree has them (tree.ts). */
+/** The files, directories and links of an artifact, by their absolute paths on this machine (tree.ts). */
 type Contents = ReadonlyMap<string, Content>;
 
 /**
@@ -64,6 +67,7 @@ function tooLarge(message: string, hint: string): BatonError {
   return new BatonError('too-large', message, { fields: { path: 'path' }, hint });
 }
 
+/** Lists the largest few of these sums for a message. */
 function largest(parts: ReadonlyMap<string, number>, unit: string): string {
   return [...parts]
     .sort(([, one], [, other]) => other - one)

@@ -1,10 +1,12 @@
 /**
- * Splits the entries of an artifact into parts, so that a later deployment uploads only the parts that have
- * changed (parts.ts). The split depends only on paths and sizes, so a fresh clone gets the same one, and an
- * edit rarely moves a file to another part.
+ * Splits the entries of an artifact (its files, links and directories) into parts. Each part becomes an
+ * archive of its own, so that a later deployment uploads only the parts that have changed (parts.ts). The
+ * split depends only on paths and sizes, so a fresh clone gets the same one, and an edit rarely moves a file
+ * to another part.
  *
- * There are two exceptions. If an edit makes all parts grow (`GROWTH`), most of them are sent again. So they
- * may be by a Node with another zlib.
+ * In two cases, most parts are uploaded again nevertheless. An edit may lead to too many parts, so that all
+ * are made larger (`GROWTH`). And a Node with another version of zlib may compress the same files to other
+ * bytes.
  */
 import { crc32 } from 'node:zlib';
 import { INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
@@ -37,7 +39,7 @@ export function isSmall(entries: Entries): boolean {
 }
 
 /**
- * Returns the entries of each part. Of the directories it has only the empty ones, and
+ * Returns the entries of each part. The result includes only the empty directories, and
  * {@link withDirectories} adds the others. Of two entries with one path, the later one counts.
  */
 export function split(entries: Entries, maxParts: number = limits.artifactParts): readonly Entries[] {

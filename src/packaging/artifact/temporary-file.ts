@@ -13,6 +13,10 @@ export function temporaryPath(content: Content): string {
   return join(largeTemporaryDirectory(), `baton-${content}-${randomUUID()}`);
 }
 
+/**
+ * Creates the error for a failed write.
+ * @param room the words by which the hint describes the free space that is needed
+ */
 export function writeFailure(content: Content, cause: unknown, room = 'enough space'): BatonError {
   return new BatonError('io', `cannot write the ${content} to ${largeTemporaryDirectory()}`, {
     hint: `set TMPDIR to a directory on a disk with ${room}`,

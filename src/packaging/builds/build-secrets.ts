@@ -25,7 +25,10 @@ export function passedSecrets({ buildSecrets = [] }: BuildKeys): Variables {
   return Object.fromEntries(buildSecrets.map((name) => [name, process.env[name] ?? '']));
 }
 
-/** Replaces the values in a build's output by their names. */
+/**
+ * Replaces the values of secrets in a build's output by their names. Each line of a value is replaced by
+ * itself.
+ */
 export function masked(text: string, secrets: Variables): string {
   let result = text;
   for (const [name, value] of Object.entries(secrets))
@@ -35,9 +38,11 @@ export function masked(text: string, secrets: Variables): string {
 }
 
 /**
- * Adds the withheld secrets to the error of a failed command. Its output may not name the missing one, so
- * they are mentioned in any case.
+ * Adds to the error of a failed build command the names of the secrets that the build did not get, since the
+ * lack of one may be the cause. If the command's output mentions some of them, the error names those.
+ * Otherwise its hint lists all.
  * @param secrets the names of all secrets of the function
+ * @param passed the secrets that the build got
  */
 export function explainWithheld(error: unknown, secrets: readonly string[], passed: Variables): unknown {
   const withheld = secrets.filter((name) => !(name in passed));

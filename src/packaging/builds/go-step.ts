@@ -14,8 +14,9 @@ const FLAGS = ['-trimpath', '-buildvcs=false', '-tags=netgo,osusergo'];
 
 /**
  * Creates the step.
+ * @param directory the absolute path of the project
  * @param source the main package
- * @param file the program's path in the work copy
+ * @param file the compiled program's path in the work copy, the copy of the project that is packaged
  */
 export function goStep(directory: string, source: string, file: string, platform: string): GoStep {
   const [system, architecture] = platform.split('/');
@@ -24,6 +25,7 @@ export function goStep(directory: string, source: string, file: string, platform
   return { action: 'go', shown, directory, source, file, platform };
 }
 
+/** Whether a directory has a Go file with a `main` function, apart from tests. */
 export function hasGoMain(directory: string): boolean {
   return entriesOf(directory)
     .filter((entry) => entry.isFile() && /(?<!_test)\.go$/.test(entry.name))

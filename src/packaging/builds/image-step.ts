@@ -1,10 +1,11 @@
 /**
- * Defines and runs the build step for a Dockerfile (kinds/dockerfile.ts). Docker, Podman or Buildah builds
- * the image on this machine, and saves it as an archive, which is then packaged as a local image.
+ * Defines and runs the build step for a Dockerfile (kinds/dockerfile.ts). A builder (Docker, Podman or
+ * Buildah) builds the image on this machine, and saves it as an archive, which is then packaged as a local
+ * image.
  *
- * The context is the work copy, and the builder keeps its own cache. Docker is run without BUILDX_BUILDER. On
- * a host with cgroups of both versions, Podman and Buildah run with `--isolation chroot`, unless
- * BUILDAH_ISOLATION is set.
+ * The build context is baton's copy of the project's sources, and the builder keeps its own cache. Docker is
+ * run without BUILDX_BUILDER. On a host with cgroups of both versions, Podman and Buildah run with
+ * `--isolation chroot`, unless BUILDAH_ISOLATION is set.
  */
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -34,7 +35,8 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
   const { workers, variables, secrets } = await project.surroundings();
   const { platform } = workers;
   const declared = readSourceText(join(project.directory, file)).match(/(?<=^ *ARG +)\w+/gim) ?? [];
-  // These arguments are passed without values, so the builder reads them from its variables.
+  // The function's variables that the Dockerfile declares with ARG become build arguments, except for
+  // secrets. They are passed without values, so the builder reads them from its environment.
   const args = [...new Set(declared)].filter(
     (name) => Object.hasOwn(variables, name) && !secrets.includes(name),
   );
@@ -50,8 +52,9 @@ export async function imageStep(project: Project, file: string): Promise<ImageSt
     ...(project.request.buildSecrets ?? []).flatMap((name) => ['--secret', `id=${name},env=${name}`]),
     ...[...args.flatMap((name) => ['--build-arg', name]), '-f', file],
   ];
-  // Variables for proxies and authorities get explicit values, because the builder's own are the shell's,
-  // which must not get into the image. A value may have a password, so it is not shown.
+  // Arguments for proxies and certificate authorities get the function's values explicitly. The builder's
+  // environment has the values of the user's shell for these, which must not get into the image. A value may
+  // contain a password, so the shown command lacks it.
   const command = build.map((word) =>
     args.includes(word) && isNetworkVariable(word) ? `${word}=${variables[word]}` : word,
   );
@@ -62,8 +65,8 @@ export async function buildImage(step: ImageStep, copy: WorkCopy): Promise<void>
   const [builder = ''] = step.command;
   const tag = `localhost/baton-build:${basename(dirname(copy.scratch)).slice(-16)}`;
   rmSync(imageArchive(copy.scratch), { force: true });
-  // The build takes the tag from the previous image. Removing a second tag then deletes that image, unless
-  // the user has tagged it too.
+  // The new image takes the tag from the previous one, which would then be left behind. So the previous image
+  // gets a second tag first. Removing that afterwards deletes the image, unless the user has tagged it too.
   const previous = `${tag}-previous`;
   spawnSync(builder, ['tag', tag, previous], { timeout: TAG_MS });
   try {
@@ -73,6 +76,7 @@ export async function buildImage(step: ImageStep, copy: WorkCopy): Promise<void>
   }
 }
 
+/** Builds and saves the image with Podman or Buildah. */
 async function buildWithoutDaemon({ command, shown }: ImageStep, tag: string, copy: WorkCopy): Promise<void> {
   const [builder = ''] = command;
   const archive = imageArchive(copy.scratch);
@@ -125,13 +129,15 @@ function defaultRegistry(scratch: string): Readonly<Record<string, string>> {
   ];
   const file = files.find((one) => one !== undefined && existsSync(one));
   const text = file === undefined ? '' : readSourceText(file);
-  // The second form is that of the file's first version, which cannot be mixed with the key.
+  // `[registries…]` belongs to the first version of the file's format, which cannot be mixed with the newer
+  // key.
   if (/^\s*(?:unqualified-search-registries|\[registries\b)/m.test(text)) return {};
   const completed = join(scratch, 'registries.conf');
   writeFileSync(completed, `unqualified-search-registries = ["docker.io"]\n${text}`);
   return { CONTAINERS_REGISTRIES_CONF: completed };
 }
 
+/** Returns the path of the saved image. */
 export function imageArchive(scratch: string): string {
   return join(scratch, 'image.tar');
 }

@@ -19,6 +19,10 @@
  *
  * Otherwise all files that are neither sources nor installed are removed, including node_modules/.cache, and
  * the project's install scripts run again. Only the compiler caches of Next.js stay.
+ *
+ * A work copy is the copy of a project in which its build runs (build.ts). An installation is the set of
+ * files that the package managers added to it. Hooks are the project's own install scripts, such as
+ * `postinstall`.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -63,7 +67,12 @@ export interface Installation {
   readonly run: (step: Step) => Promise<void>;
 }
 
+/** The facts about the last installation that are stored in the file `RECORD`. */
 interface InstallationRecord {
+  /**
+   * The list of the installed files (inventory.ts). It is undefined if the hooks' output cannot be told from
+   * them.
+   */
   readonly inventory: Inventory | undefined;
   readonly variables: VariableDigests;
 }
@@ -128,6 +137,7 @@ async function installAnew(work: Installation): Promise<void> {
   let nodeEndedMs = 0;
   for (const step of steps.install) {
     await run(step);
+    // A step with `production` is the one that installs Node packages.
     if (step.action === 'command' && step.production !== undefined) nodeEndedMs = Date.now();
   }
   const traces = hookTraces(work, nodeEndedMs);
@@ -141,8 +151,9 @@ async function installAnew(work: Installation): Promise<void> {
 }
 
 /**
- * Returns the traces by which the output of the project's install scripts (its hooks) is recognized, or
- * undefined if it cannot be told from the packages.
+ * Returns the times and the directories by which the hooks' output is recognized, or undefined if that output
+ * cannot be told from the packages.
+ * @param untilMs the time at which the installation of Node packages ended
  */
 function hookTraces({ mirror, copy, steps }: Installation, untilMs: number): HookTraces | undefined {
   const places = (steps.hooked ?? []).map((directory) => mirror.placeOf(directory));

@@ -21,6 +21,7 @@ export type FileDigests = Readonly<Record<string, string>>;
 /**
  * Returns the digests of the configuration files at the top of the project and of its workspace, and in their
  * `.config`.
+ * @param mirror the list of the project's sources, which maps each to its path in the build's copy
  */
 export function configurationDigests(mirror: Mirror, { root, directory }: WorkCopy): FileDigests {
   const places = new Set([root, directory].flatMap((at) => [at, join(at, '.config')]));
@@ -32,8 +33,8 @@ export function configurationDigests(mirror: Mirror, { root, directory }: WorkCo
 }
 
 /**
- * Returns the name of a changed file that counts. It counts if it is named after a package with an install
- * script, or if the code of such a package names it.
+ * Returns the name of a changed file that requires a new installation, if there is one. A file does if it is
+ * named after a package with an install script, or if the code of such a package names it.
  * @param root the directory that has the installed packages
  */
 export function changedInstallerFile(

@@ -1,6 +1,6 @@
 /**
- * Finds a changed variable that an installation of packages may read. installation.ts then installs them
- * again. Not every change counts, because most variables are for the running program.
+ * Finds a changed environment variable that an installation of packages may read. installation.ts then
+ * installs the packages again. Not every change counts, because most variables are for the running program.
  */
 import { join } from 'node:path';
 import { ownFiles } from '../files/own-files.ts';
@@ -10,6 +10,9 @@ import { isCompilerVariable } from './python/compiled-wheels.ts';
 import { mentionedIn } from './mentions.ts';
 import { installedPackages } from './node/production-packages.ts';
 
+/**
+ * Matches the variables that configure package managers and common install scripts, and flags such as CFLAGS.
+ */
 const OF_TOOLS =
   /^(?:(?:npm_config|yarn|pnpm|bun|pip|pipenv|uv|poetry|prisma|puppeteer|playwright)_|\w+flags$)/i;
 /**
@@ -29,9 +32,11 @@ export function variableDigests(env: NodeJS.ProcessEnv): VariableDigests {
 }
 
 /**
- * Returns the name of a changed variable that counts. It counts if it configures an installer, or if an input
- * or a package with an install script mentions it.
+ * Returns the name of a changed variable that requires a new installation, if there is one. A variable does
+ * if it configures an installer or a compiler, or if one of `inputs` or a package with an install script
+ * mentions it.
  * @param root the directory that has the installed packages
+ * @param inputs the files that the installation reads, such as manifests and lock files
  */
 export function changedInstallerVariable(
   before: VariableDigests,

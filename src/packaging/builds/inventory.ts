@@ -6,6 +6,9 @@
  *   BI1  All other files are removed, so no tool finds the record of an earlier build without its output.
  *   BI2  If a listed file has changed, the installation is not used again.
  *   BI3  The output of the hooks is not listed. It depends on the sources, so the hooks run again.
+ *
+ * The work copy is the copy of the project in which builds run, and `Mirror` maintains the sources in it. A
+ * path's version is a text that changes when the file does (`versionOf`).
  */
 import { lstatSync, readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { basename } from 'node:path';
@@ -17,6 +20,7 @@ import { NODE_LOCKS } from './node/package-manager.ts';
 
 const DIRECTORY = 'directory';
 const IN_PACKAGES = /(?:^|\/)(?:node_modules|\.venv)(?:\/|$)/;
+/** Matches the caches that tools keep in node_modules. */
 const OF_TOOL = /(?:^|\/)node_modules\/\.(?:cache|tmp|vite[^/]*)(?:\/|$)/;
 /** Matches the paths that package managers write until they exit. */
 const OF_MANAGER = /(?:^|\/)node_modules(?:\/\.[^/]+)?$/;
@@ -29,8 +33,8 @@ const GENERATED = /(?:^|\/)node_modules\/(?:\.prisma\/|\.[^/]+$)/;
 const BYTECODE = /(?:^|\/)\.venv\/.*\/__pycache__$/;
 
 /**
- * A path with its version. While a directory has the change time `completeAtMs`, all its entries are listed,
- * so it need not be read.
+ * A listed path with its version. A directory has `completeAtMs`, its change time, if all its entries are
+ * listed. While that time stays the same, nothing was added to the directory, so it need not be read.
  */
 type Listed = readonly [path: string, version: string, completeAtMs?: number];
 
@@ -43,16 +47,23 @@ export interface Inventory {
 
 /** The traces of the project's hooks, which are its own install scripts, such as `postinstall`. */
 export interface HookTraces {
-  /** The root's hooks ran between these times. */
+  /**
+   * The hooks of the root package ran between `afterMs` and `untilMs`, so files that changed then are their
+   * output.
+   */
   readonly afterMs: number;
   readonly untilMs: number;
-  /** The paths of other packages with hooks, which run among those of the dependencies. */
+  /**
+   * The paths of the project's other packages that have hooks. Those run among the scripts of the
+   * dependencies, so their output is recognized by its directory, and not by its time.
+   */
   readonly packages: readonly string[];
 }
 
 /**
  * Lists the files of a new installation, for installation.ts. Returns undefined if a hook has changed
- * installed packages, since it could not run on the original ones again.
+ * installed packages. Such an installation is not reused, because the hook would have to run again, and the
+ * original packages are gone.
  */
 export function takeInventory(mirror: Mirror, hooks: HookTraces): Inventory | undefined {
   const added: Listed[] = [];
@@ -126,6 +137,7 @@ function statIn(mirror: Mirror, path: string): Stats | undefined {
   return lstatSync(mirror.at(path), { throwIfNoEntry: false });
 }
 
+/** Returns the version of a source together with that of its copy. */
 function bothVersions(mirror: Mirror, path: string): string {
   return `${mirror.versionOfSource(path)}, ${versionOf(mirror, path)}`;
 }

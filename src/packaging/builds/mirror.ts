@@ -40,6 +40,7 @@ export class Mirror {
   readonly #target: string;
   /** The sources by their path from the base, each directory before its content. */
   readonly #sources = new Map<string, Stats>();
+  /** False if the next `write` must copy every file again. */
   #trustsCopies = true;
 
   /** @param base a directory that contains all sources, which keep their paths relative to it in `target` */
@@ -121,6 +122,10 @@ export class Mirror {
     return this.paths.filter((path) => pattern.test(path)).map((path) => join(this.#base, path));
   }
 
+  /**
+   * Returns a text that changes when the source at a relative path does, or undefined if there is no such
+   * source.
+   */
   versionOfSource(path: string): string | undefined {
     const stat = this.#sources.get(path);
     return stat && versionText(stat);
@@ -144,8 +149,8 @@ export class Mirror {
    * @param preserved the relative paths whose copies stay as they are
    */
   async write(preserved?: ReadonlySet<string>): Promise<void> {
-    // The versions of the copied sources are recorded, because a renamed directory brings other files to a
-    // path, and their times do not show it.
+    // The version of each copied source is recorded in a file. After a directory was renamed, a path may lead
+    // to another file, whose times do not show that it differs from the copy.
     const record = `${this.#target}.versions`;
     const copied = new Set(this.#trustsCopies ? textOf(record).split('\0') : []);
     const versions: string[] = [];
@@ -198,6 +203,7 @@ function hasItsCase(path: string): boolean {
   return basename(realpathSync.native(path)) === basename(path);
 }
 
+/** Whether two files have the same mode, size and modification time. */
 function isAlike(source: Stats, copy: Stats): boolean {
   return (
     source.mode === copy.mode && source.size === copy.size && Math.abs(source.mtimeMs - copy.mtimeMs) < 1

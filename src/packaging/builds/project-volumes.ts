@@ -1,6 +1,10 @@
 /**
- * Under `baton dev`, a built function runs in its work copy, where links lead to the project's own volumes.
- * The links are absent during a build, so a build that writes at such a path changes no data.
+ * Links a function's volumes into its work copy under `baton dev`. A volume is a directory or file whose data
+ * outlasts deployments, and under `baton dev` it is in the project. But a function that needs a build runs in
+ * its work copy, a copy of the project in the build cache, so links there lead to the project's volumes.
+ *
+ * build.ts removes the links before a build, and package-path.ts creates them afterwards. So a build that
+ * writes at such a path changes no data.
  */
 import {
   cpSync,
@@ -21,11 +25,13 @@ import type { WorkCopy } from './step.ts';
 /** The files that SQLite keeps beside a database. */
 const JOURNALS = ['-wal', '-shm', '-journal'];
 
+/** A volume, by the path at which the function sees it. */
 interface Mount {
   readonly path: string;
   readonly isFile?: boolean;
 }
 
+/** Returns the path of the file that lists the created links. */
 const recordOf = ({ scratch }: WorkCopy): string => `${scratch}.links`;
 const isLink = (path: string): boolean =>
   lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
@@ -34,7 +40,11 @@ export function unlinkVolumes(copy: WorkCopy): void {
   for (const link of textOf(recordOf(copy)).split('\0')) if (link !== '' && isLink(link)) rmSync(link);
 }
 
-/** @param homes the directories of the copy in which the function's processes run */
+/**
+ * Creates the links for the volumes that have a relative path.
+ * @param project the directory of the project
+ * @param homes the directories of the copy in which the function's processes run
+ */
 export function linkVolumes(
   project: string,
   copy: WorkCopy,
@@ -49,7 +59,8 @@ export function linkVolumes(
   writeFileSync(recordOf(copy), links.map(({ link }) => link).join('\0'));
   for (const { link, own, isFile } of links) {
     mkdirSync(dirname(link), { recursive: true });
-    // A link of the project leads out of the copy, to the data itself.
+    // A parent directory may be one of the project's own links, and lead out of the copy to the data itself.
+    // Such a path is skipped, because the code below would delete that data.
     if (!contains(dirname(copy.scratch), realpathSync(dirname(link)))) continue;
     const isEmpty = isFile ? !existsSync(own) : entriesOf(own).length === 0;
     for (const end of ['', ...(isFile ? JOURNALS : [])]) {

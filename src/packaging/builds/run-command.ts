@@ -18,8 +18,11 @@ const INCOMPLETE = /TAR_ENTRY_ERROR (?:ENOSPC|EDQUOT)/;
 export interface CommandPlace {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
+  /** The command's name in an error. The default is its words. */
   readonly shown?: string | undefined;
+  /** The hint of the error if the command fails. */
   readonly hint: string | undefined;
+  /** A listener for the standard output, which is then not shown as progress or in an error. */
   readonly onOutput: ((text: string) => void) | undefined;
   /** A listener for the last line of the output so far. */
   readonly onLine: (line: string) => void;
@@ -47,6 +50,8 @@ export async function runCommand(
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     kill();
+    // A listener keeps a signal from ending baton. So the signal is raised again, unless another listener
+    // handles it.
     if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);

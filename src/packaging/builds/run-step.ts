@@ -1,6 +1,7 @@
 /**
- * Carries out one step of a build in its work copy. Steps are plain data (step.ts), so that a plan can show
- * them without running anything. This file maps each type of step to the code that runs it.
+ * Carries out one step of a build in its work copy, the copy of the project's sources in which the build
+ * runs. Steps are plain data (step.ts), so that they can be shown to the user without running anything. This
+ * file maps each type of step to the code that runs it.
  */
 import { join } from 'node:path';
 import { unreachable } from '../../lib/assert.ts';
@@ -21,6 +22,8 @@ export function runStep(step: Step, copy: WorkCopy): Promise<void> {
     case 'command': {
       const { command, place, env = {}, hint, production } = step;
       const options = { cwd: place === undefined ? copy.directory : join(copy.root, place), env, hint };
+      // A command with `production` installs Node packages. The package manager is then also asked which of
+      // them are for production.
       return production ? installAndAsk(command, production, copy, options) : copy.run(command, options);
     }
     case 'foreign-packages':

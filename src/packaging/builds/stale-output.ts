@@ -20,6 +20,7 @@ import { buildScripts, USUAL_OUTPUTS } from './node/node-steps.ts';
 /** The files that show the time of the last build, for frameworks that write to hidden directories. */
 const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];
 const GENERATED = /\.(?:[cm]?js|css|html)$/;
+/** Matches the files whose change is no reason for a build, such as documents, tests and logs. */
 const NO_SOURCE =
   /^(?:\.|baton\.ya?ml$|Procfile$|Dockerfile$|README|CHANGELOG|LICENSE)|(?:^|\/)(?:tests?|__tests__|e2e|coverage)\/|\.(?:test|spec)\.\w+$|\.(?:log|db|sqlite3?|tsbuildinfo)$/;
 /**
@@ -58,6 +59,7 @@ export function staleOutput(
   if (packages.every((at) => buildScripts(at).length === 0)) return undefined;
   const all = packages.map((at) => filesOf(at, at === directory ? entries : mainOf(at), withSettings));
   for (const [i, { outputs, sources, isBuildable }] of all.entries()) {
+    // The project's own output, at index 0, is compared with the sources of all these packages.
     const changed = newest(i === 0 ? all.flatMap((one) => one.sources) : sources);
     const stale = outputs.map(newest).find(({ timeMs }) => timeMs < changed.timeMs);
     if (isBuildable && stale !== undefined)
@@ -66,13 +68,14 @@ export function staleOutput(
   return undefined;
 }
 
+/** Whether a Node project has a build script, and output of an earlier build. */
 export function hasOutput(directory: string, entries: readonly string[]): boolean {
   return buildScripts(directory).length > 0 && filesOf(directory, entries).outputs.length > 0;
 }
 
 /**
- * Returns the reason for a build if that may read one of the function's variables, because the output in the
- * directory was built without them.
+ * Returns a reason for a new build if the build may read one of the function's environment variables. The
+ * output in the directory was built without them.
  * @param ofFunction returns their names, and is called only if the output could depend on them
  */
 export async function missedVariable(
@@ -91,6 +94,9 @@ export async function missedVariable(
     [...entries, ...outputs.flat().filter((file) => /\.[cm]?js$/.test(file))],
     inSources,
   );
+  // The build may read a variable that is public or in its scripts, one that its configuration or the files
+  // that it runs mention, and a public one of this shell that the sources mention. It has also read one that
+  // is in the sources but no longer in the output.
   const [name] = [
     ...names.filter(
       (one) => isPublic(directory, one) || lines.some((line) => line.split(/\W+/).includes(one)),
@@ -108,6 +114,7 @@ export async function missedVariable(
   return name && `the build may read the variable ${name}`;
 }
 
+/** Whether the project's framework puts a variable of this name into its output. */
 function isPublic(directory: string, variable: string): boolean {
   if (!variable.startsWith('PUBLIC_')) return PUBLIC_VARIABLE.test(variable);
   const { dependencies, devDependencies } = manifestOf(directory);
@@ -174,6 +181,7 @@ interface PackageFiles {
    */
   readonly outputs: readonly (readonly string[])[];
   readonly sources: readonly string[];
+  /** True if the package has a build script, and sources to build from. */
   readonly isBuildable: boolean;
 }
 
@@ -222,6 +230,7 @@ function isWritten(directory: string, path: string): boolean {
   return basename(path) !== 'src' && words.includes(basename(path));
 }
 
+/** Returns the top-level entry of the directory that contains the path. */
 function topOf(directory: string, path: string): string {
   return ancestorsOf(path).find((at) => dirname(at) === directory) ?? path;
 }

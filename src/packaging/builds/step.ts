@@ -66,10 +66,17 @@ export interface CommandStep extends Shown, Pick<RunOptions, 'env' | 'hint'> {
   readonly command: readonly string[];
   /** The working directory, as a path from `Steps.root`. The default is the function's directory. */
   readonly place?: string;
-  /** This is set if the command installs Node packages (production-packages.ts). */
+  /**
+   * This is set if the command installs Node packages. It gives the way to find out which of them are for
+   * production (production-packages.ts).
+   */
   readonly production?: ProductionQuery;
 }
 
+/**
+ * A step that adds the platform-specific optional Node packages for workers of another platform
+ * (native-packages.ts).
+ */
 export interface ForeignPackagesStep extends Shown {
   readonly action: 'foreign-packages';
   readonly platform: string;
@@ -79,9 +86,13 @@ export interface ForeignPackagesStep extends Shown {
 export interface PythonTarget {
   readonly version: string;
   readonly platform: string;
+  /** The hint of the error if the installation fails. */
   readonly hint: string;
 }
 
+/**
+ * A step that installs a Python project's dependencies into `.venv`. `source` is the file that lists them.
+ */
 export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> {
   readonly action: 'python-packages';
   /** The tool that installs the dependencies, or undefined if the environment gets none. */
@@ -97,27 +108,33 @@ export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> 
   readonly isIsolated: boolean;
 }
 
+/** A step that adds servers which the project does not list, such as gunicorn, to its `.venv`. */
 export interface PythonServersStep extends Shown {
   readonly action: 'python-servers';
   readonly target: PythonTarget;
   readonly packages: readonly string[];
 }
 
+/** A step that runs Django's `collectstatic` (django.ts). */
 export interface CollectStaticStep extends Shown {
   readonly action: 'collect-static';
   /** The names of the secrets that the build does not get. */
   readonly secrets: readonly string[];
 }
 
+/** A step that compiles a Go program for the workers' platform (go-step.ts). */
 export interface GoStep extends Shown {
   readonly action: 'go';
   /** The absolute path of the project. */
   readonly directory: string;
+  /** The main package that is compiled. */
   readonly source: string;
+  /** The compiled program's path from the function's directory in the work copy. */
   readonly file: string;
   readonly platform: string;
 }
 
+/** A step that builds a container image from a Dockerfile (image-step.ts). */
 export interface ImageStep extends Shown {
   readonly action: 'image';
   /** The builder and its arguments, without the tag and the context. */
@@ -149,8 +166,12 @@ export interface Steps {
   readonly hooks?: readonly Step[];
   /** The absolute paths of the packages that have such scripts. */
   readonly hooked?: readonly string[];
+  /** The steps that build the project, after the installation. */
   readonly build: readonly Step[];
-  /** The package manager that the commands, and the scripts that they run, get by its name. */
+  /**
+   * The Node package manager, such as pnpm. It is put on the PATH of the commands, so that the scripts which
+   * they run find it too.
+   */
   readonly manager?: Tool | undefined;
   /** The directory that is copied, if it is above the function's: the root of a workspace. */
   readonly root?: string;
@@ -159,8 +180,8 @@ export interface Steps {
   /** The absolute paths of files that are not copied. */
   readonly withheld?: readonly string[];
   /**
-   * The paths from the function's directory that stay between builds. They are caches that do not depend on
-   * earlier output.
+   * The paths, from the function's directory, that are not removed between builds. They are compiler caches,
+   * which stay correct although the output of the earlier build is removed.
    */
   readonly caches?: readonly string[];
   /** The notes that the plan shows. */
@@ -178,6 +199,10 @@ export function installsPythonPackages(step: Step): boolean {
   return step.action === 'python-packages' && step.manager !== undefined;
 }
 
+/**
+ * Combines several sets of steps into one. A step that only creates a Python environment is dropped if
+ * another one installs Python dependencies. The root is the highest of their roots.
+ */
 export function joinedSteps(all: readonly Steps[]): Steps {
   const install = all.flatMap((one) => one.install);
   const isReplaced = (step: Step): boolean =>
@@ -219,6 +244,7 @@ export async function outputOf(
   return output;
 }
 
+/** Returns a command as a user would type it in a shell. */
 export function commandText(command: readonly string[]): string {
   const [program, flag, line] = command;
   if (program === 'sh' && flag === '-c' && command.length === 3) return line ?? '';

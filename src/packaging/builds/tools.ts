@@ -2,6 +2,8 @@
  * Provides the programs that install a project's packages, such as pnpm, uv and Poetry. This machine's own
  * program is used if its version fits. Otherwise the program is installed from npm or PyPI into the build
  * cache, outside any project.
+ *
+ * The work copy (`copy`) is the copy of the project in which its build runs. Here it serves to run commands.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -60,6 +62,7 @@ export async function withTool(tool: Tool, copy: WorkCopy): Promise<WorkCopy> {
   };
 }
 
+/** Returns the path of this machine's own program, if its version is in the tool's range `own`. */
 async function ownProgram({ program, own }: Tool, copy: WorkCopy): Promise<string | undefined> {
   const path = findOnPath(program);
   if (own === undefined || path === undefined) return undefined;
@@ -67,8 +70,8 @@ async function ownProgram({ program, own }: Tool, copy: WorkCopy): Promise<strin
 }
 
 /**
- * Returns the version that a program prints. Only that shows that it runs, because an empty file also exits
- * with 0.
+ * Returns the version that a program prints, or undefined if it prints none. An exit code of 0 would not show
+ * that the program works, because an empty file also exits with 0.
  */
 async function versionOf(path: string, copy: WorkCopy): Promise<string | undefined> {
   try {
@@ -92,8 +95,8 @@ async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy):
 }
 
 /**
- * Returns the lines of the project's .npmrc that replace the public registry. Such a project does not share
- * its tools with the others.
+ * Returns the lines of the project's .npmrc that replace the public registry. They are part of the tool's key
+ * in the cache, so a tool from one registry is not used for a project with another.
  */
 function registrySettings({ root }: WorkCopy): string {
   const lines = linesOf(join(root, '.npmrc')).filter((line) => /^(?:registry\s*=|\/\/|_auth)/.test(line));

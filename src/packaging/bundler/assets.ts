@@ -2,6 +2,9 @@
  * Decides the result of importing a file that is no JavaScript, for bundle.ts: a text, bytes, a WebAssembly
  * module or a native addon. The results follow those of other platforms that bundle
  * (https://developers.cloudflare.com/workers/vite-plugin/reference/non-javascript-modules).
+ *
+ * A native addon is a compiled `.node` file. The bundle is the single module into which esbuild joins a
+ * function's code.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -18,6 +21,7 @@ const BYTES = [
   ...['.ttf', '.otf', '.woff', '.woff2', '.mp3', '.mp4', '.wav'],
 ];
 
+/** esbuild's loader for each extension of a file that is imported as text or as bytes. */
 export const LOADERS: Readonly<Record<string, Loader>> = Object.fromEntries([
   ...TEXT.map((extension) => [extension, 'text']),
   ...BYTES.map((extension) => [extension, 'binary']),
@@ -38,7 +42,8 @@ export const arrayBuffers: Plugin = {
 };
 
 /**
- * The `detail` of the bundler's error for an addon that is not compiled. bundle.ts chooses its hint by it.
+ * The `detail` of the bundler's error for a `.node` file that is not compiled code. bundle.ts recognizes the
+ * error by it, and hints at building the addon.
  */
 export const NOT_BUILT = 'not built';
 
@@ -76,6 +81,8 @@ export class BinaryModules {
   #loadAddon(path: string): OnLoadResult {
     const owner = packageOf(path);
     if (owner !== undefined) {
+      // The package will be copied beside the bundle, and bundled again without this import. So an empty
+      // module is enough for this pass.
       this.importers.add(owner.directory);
       return { contents: 'module.exports = undefined;' };
     }
@@ -84,6 +91,8 @@ export class BinaryModules {
       return {
         errors: [{ text: `${basename(path)} is not a compiled native addon`, detail: NOT_BUILT }],
       };
+    // The function's own addon is put beside the bundle under a hash of its content. The prefix `baton:addon`
+    // becomes a relative path that the bundler does not follow.
     const name = `${createHash('sha256').update(content).digest('hex').slice(0, 16)}${extname(path)}`;
     this.addons.set(name, path);
     return { contents: `module.exports = require("baton:addon/${name}");` };

@@ -9,6 +9,10 @@ import { dirname, join } from 'node:path';
 import { contains } from '../files/left-out.ts';
 import { codeOf } from '../files/source.ts';
 
+/**
+ * Matches the beginning of a string literal. The groups are its quote, and its text up to any `${`. `\x60` is
+ * a backtick.
+ */
 const TEXT = String.raw`(['"\x60])((?:(?!\$\{)[^'"\x60\n])+)`;
 /** Matches `const here = dirname(fileURLToPath(import.meta.url))`, under any name. */
 const OWN_PLACE =
@@ -23,6 +27,7 @@ interface Reads {
   readonly unknown: RegExp;
 }
 
+/** Builds the patterns for one module, which include its own names for its directory. */
 function readsIn(text: string): Reads {
   const names = [...text.matchAll(OWN_PLACE)].map(([, name = '']) => name);
   const place = String.raw`(?:\b(?:${['__dirname', ...names].join('|')})\b|import\.meta\.dirname)`;
@@ -57,7 +62,10 @@ export function looksBeside(file: string): boolean {
   return /\.[cm]?js$/.test(file) && LOOKS.test(codeOf(file));
 }
 
-/** Whether an installed module finds packages from the place of its caller, as pino does. */
+/**
+ * Whether an installed module passes another path than its own to `createRequire`, and so finds packages from
+ * the place of its caller, as pino does.
+ */
 export function looksFromOthers(file: string): boolean {
   return /\bcreateRequire\((?!\s*(?:import\.meta|__filename|__dirname)\b)/.test(codeOf(file));
 }
@@ -68,7 +76,10 @@ export interface FilesBeside {
    * regardless of their content.
    */
   readonly found: readonly string[];
-  /** Whether one of them is read from the working directory, which then must be `root`. */
+  /**
+   * Whether one of these files is read by a path from the working directory. The function must then run in
+   * the `root` that `filesBeside` was given.
+   */
   readonly isFromRoot: boolean;
   /** The modules that read files next to themselves by names computed at run time. */
   readonly computing: readonly string[];
@@ -76,7 +87,7 @@ export interface FilesBeside {
 
 /**
  * Searches a function's own modules for the files that they read.
- * @param root the directory of the first module
+ * @param root the directory of the function's entry module
  */
 export function filesBeside(files: readonly string[], root: string): FilesBeside {
   const found = new Set<string>();

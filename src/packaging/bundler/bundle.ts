@@ -21,9 +21,14 @@ import { runtimeNeeds, type Output, type RuntimeNeeds } from './runtime-needs.ts
 import { invalidPath } from '../files/source.ts';
 
 export interface Bundle<Named> {
+  /** The bundle's code and source map (module-places.ts). */
   readonly code: ModulePlaces;
-  /** The needs that the first pass has shown, which has all packages in the bundle. */
+  /**
+   * The packages and files that the code needs at run time, as the first pass has shown them. In that pass,
+   * all packages are still in the bundle.
+   */
   readonly needs: RuntimeNeeds;
+  /** The result of `findNamed`. */
   readonly named: Named;
   readonly notices: readonly string[];
   /** The packages to be copied beside the bundle. */
@@ -52,7 +57,7 @@ const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
  * Bundles the module `entry`.
  * @param shown the function's path as the user named it
  * @param findNamed finds the files that the modules name, and the packages that these import
- * @param formatPlugins the plugins that the function's format needs
+ * @param formatPlugins further plugins, such as the one that a Cloudflare Worker needs
  * @param nameOf gives the name of a file in errors
  * @throws BatonError `invalid-argument` if the code does not compile
  */
@@ -106,6 +111,8 @@ export async function bundle<Named extends { readonly packages: readonly string[
       });
     let output = await passes();
     let needs = runtimeNeeds(output, root, packages);
+    // If a module creates its own `require`, the pass is repeated with a plugin that makes the bundler follow
+    // it.
     const declaring = needs.own.filter(declaresRequire);
     const own = declaring.length === 0 ? [] : [ownRequire(declaring)];
     if (own.length > 0) {
@@ -114,6 +121,8 @@ export async function bundle<Named extends { readonly packages: readonly string[
     }
     const first = needs;
     const named = findNamed(first);
+    // Taking a package out of the bundle may show that others must be copied too, so the passes repeat until
+    // no package is added.
     while (packages.copy([...needs.packages, ...named.packages, ...binaries.importers])) {
       output = await pass(likeNode(packages, missing), ...own);
       needs = runtimeNeeds(output, root, packages);
@@ -162,6 +171,7 @@ function bundlerFailure(shown: string, message: string): BatonError {
   return invalidPath(`${shown}: the bundler failed: ${cause}`, hint);
 }
 
+/** Converts the bundler's failure to one error for the user, with a hint that fits its cause. */
 function refusal(
   shown: string,
   entry: string,

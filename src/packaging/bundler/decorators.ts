@@ -1,6 +1,7 @@
 /**
- * Creates the notice for a project that relies on TypeScript's `emitDecoratorMetadata`. The bundler does not
- * support that option, because it compiles without types. package-module.ts adds the notice to its plan.
+ * Creates the notice for a project that relies on TypeScript's `emitDecoratorMetadata`. The bundler (esbuild)
+ * does not support that option, because it compiles without types. package-module.ts adds the notice to those
+ * that a deployment prints.
  */
 import { getTsconfig } from 'get-tsconfig';
 import type { ModulePlaces } from './module-places.ts';

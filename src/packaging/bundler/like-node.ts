@@ -1,8 +1,11 @@
 /**
  * Provides the esbuild plugin with which bundle.ts makes imports of packages behave as in Node. An import
- * that an installed package cannot resolve is an error only when it is loaded, because drivers are often
- * optional. Packages that are copied beside the bundle are loaded from there. The constants below name the
- * plugin's namespaces, one for each such case.
+ * that an installed package cannot resolve is an error only when it is loaded, because database drivers and
+ * the like are often optional. Packages that do not work in a bundle are copied beside it, and are loaded
+ * from there.
+ *
+ * The plugin replaces such an import by a small generated module. The constants below name its esbuild
+ * namespaces, one for each kind of generated module.
  */
 import { relative, sep } from 'node:path';
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild';
@@ -14,14 +17,19 @@ import {
   type Package,
 } from '../node/installed-packages.ts';
 
+/**
+ * A module in this namespace stands for an import that was not found, and throws Node's error when it is
+ * loaded.
+ */
 const MISSING = 'missing';
 /** A copied package in this namespace is loaded when the code asks for it, as by require(). */
 const COPIED = 'copied';
 /**
- * A copied package in this namespace is loaded with the bundle, in the order of the imports, because some
- * packages change what others find.
+ * A copied package in this namespace is loaded together with the bundle, in the order of the import
+ * statements. The order matters because loading one package may change the state that another finds.
  */
 const IMPORTED = 'imported';
+/** A module in this namespace has the real import statement for one in `IMPORTED`. */
 const IMPORT = 'import';
 /** The mark on this plugin's own requests to the bundler, which it must not handle again. */
 const OWN = Symbol('own');
@@ -49,8 +57,8 @@ export function likeNode(packages: InstalledPackages, missing: ReadonlySet<strin
       build.onLoad({ filter: /./, namespace: COPIED }, ({ path }) => ({
         contents: `module.exports = require(${JSON.stringify(path)});`,
       }));
-      // The import passes through a CommonJS module, from which the bundler takes any name. Node would take
-      // only those that it recognizes.
+      // The import passes through a CommonJS module, because the bundler lets code import any name from one.
+      // From a real import, Node would provide only the names that it detects in the package's source.
       build.onLoad({ filter: /./, namespace: IMPORTED }, ({ path }) => ({
         contents: `module.exports = require(${JSON.stringify(path)}).default;`,
       }));
@@ -65,6 +73,7 @@ function escaped(text: string): string {
   return text.replaceAll(/[^\w/-]/g, '\\$&');
 }
 
+/** Decides how one import is loaded. Undefined leaves it to the bundler. */
 async function resolveLikeNode(
   build: PluginBuild,
   packages: InstalledPackages,
@@ -95,8 +104,9 @@ async function resolveLikeNode(
 }
 
 /**
- * Returns the path for an import. That needs the whole name of a file, unless "exports" has another name for
- * it (https://nodejs.org/api/esm.html#mandatory-file-extensions).
+ * Returns the path by which Node can import a file of a package. Unlike `require`, `import` needs the file's
+ * whole name, unless "exports" has another name for it
+ * (https://nodejs.org/api/esm.html#mandatory-file-extensions).
  */
 function exactPath(path: string, file: string, { directory, name }: Package): string {
   const isNamed = path === name || manifestOf(directory).exports !== undefined;

@@ -1,8 +1,11 @@
 /**
  * Makes `__dirname` and `import.meta.url` of bundled modules name their original directories, so that they
- * still find the files next to them. The bundler (bundle.ts) replaces these expressions with a mark. Each
- * module outside the bundle's directory then gets a mark with a number of its own, which the bundle's first
- * line defines. All marks have one length, so the source map stays valid.
+ * still find the files next to them. A module's place is an object with its `url`, `filename` and `dirname`.
+ *
+ * The bundler (bundle.ts) replaces these expressions with a mark, which is an identifier such as
+ * `__batonPlace0000`. In each module outside the bundle's directory, the mark then gets a number of its own.
+ * The bundle's first line defines each mark as a place. All marks have one length, so the source map stays
+ * valid.
  */
 import { dirname, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -39,7 +42,7 @@ export class ModulePlaces {
   readonly #inputs: ReadonlySet<string>;
   readonly #directory: string;
 
-  /** @param directory the directory of the first module, and of the bundle */
+  /** @param directory the directory of the entry module, which is also that of the bundle */
   constructor({ outputFiles, metafile }: Output, directory: string) {
     const [map = '', code = ''] = ['.map', ''].map(
       (extension) => outputFiles.find(({ path }) => path.endsWith(`.js${extension}`))?.text,
@@ -61,14 +64,15 @@ export class ModulePlaces {
     this.#directory = directory;
   }
 
-  /** Absolute paths of the bundled files. */
+  /** The absolute paths of the bundled files. */
   get files(): readonly string[] {
     return [...this.#inputs].map((input) => resolve(this.#directory, input));
   }
 
   /**
-   * @param pathOf gives the absolute path that the map has for a file; undefined: it has the same names on
-   * any machine
+   * Returns the bundle's source map.
+   * @param pathOf gives the absolute path that the map has for a file. Without it, the map has relative names
+   * that are the same on any machine.
    */
   sourceMap(pathOf?: (file: string) => string): string {
     if (pathOf === undefined) return portableMap(this.#map);
@@ -98,7 +102,8 @@ export class ModulePlaces {
     const lines = ['import.meta', ...places].map((place, i) => `const ${markOf(i)} = ${place};`);
     if (layout !== undefined) lines.unshift(IMPORT_URL, PLACE_OF);
     if (layout !== undefined && layout.home !== layout.root)
-      // The condition skips a thread or a child process, which already has the right directory.
+      // The process starts in the artifact's root, so this line changes to the function's own directory. The
+      // condition skips a thread or a child process, which already has the right directory.
       lines.push(
         `if (process.cwd() === __batonPlace(${from(`${layout.root}/x`)}).dirname) process.chdir(__batonPlace(${from(`${layout.home}/x`)}).dirname);`,
       );

@@ -1,7 +1,7 @@
 /**
  * Makes the bundler (bundle.ts) follow a `require` that an ES module has created itself. Such modules load
- * JSON and CommonJS with `const require = createRequire(import.meta.url)`, but the bundler follows only the
- * `require` that no module declares. So this plugin rewrites their calls to use that one.
+ * JSON and CommonJS with `const require = createRequire(import.meta.url)`, but the bundler follows only calls
+ * of the global `require`. So this plugin rewrites their calls to use the global one.
  */
 import { readFileSync } from 'node:fs';
 import { extname } from 'node:path';
@@ -30,6 +30,10 @@ export function ownRequire(files: readonly string[]): Plugin {
   };
 }
 
+/**
+ * Removes a declaration that hides the global `require`. Where the function has another name, its calls with
+ * a literal argument are renamed to `require`.
+ */
 function withoutDeclaration(text: string): string {
   const names = [...text.matchAll(DECLARATION)].map(([, name = '']) => name);
   const calls = new RegExp(String.raw`(?<![.\w$])(?:${names.join('|')})(?=\(\s*['"\x60])`, 'g');

@@ -6,6 +6,7 @@
 
 /** A line of esbuild's helper for `require('./' + name)`, which knows the files only by their whole names. */
 const BY_WHOLE_NAME = 'var fn = map[path];';
+/** The replacement for that line, which also tries the usual extensions and index files. */
 const AS_NODE = `var fn = ["", ".js", ".json", ".cjs", ".mjs", ".ts", "/index.js", "/index.ts"].map((end) => map[path + end]).find(Boolean);`;
 
 /**
@@ -35,6 +36,7 @@ function withPortablePaths(code: string, paths: ReadonlySet<string>): string {
   );
 }
 
+/** Returns a source map with the portable paths of its sources. */
 export function portableMap(map: string): string {
   const { sources, ...rest } = JSON.parse(map) as { sources: string[] };
   return JSON.stringify({ ...rest, sources: sources.map(portable) });

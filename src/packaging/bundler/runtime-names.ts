@@ -11,6 +11,7 @@ import { findPackage, manifestOf, packageOf, type InstalledPackages } from '../n
 import { entriesOf } from '../files/own-files.ts';
 
 const CALLS = ['unsupported-require-call', 'unsupported-dynamic-import'];
+/** The id of esbuild's warning for a `require` that is used as a value, and not called directly. */
 const INDIRECT = 'indirect-require';
 /** The settings that make the bundler warn of such calls, which it does only if asked. */
 export const TOLD: Readonly<Record<string, LogLevel>> = Object.fromEntries(
@@ -52,7 +53,8 @@ export function namedPackages(
     if (owner?.name === 'express' && !/\brender\s*\(/.test(ownCode)) continue;
     loader = owner === undefined ? 'own' : (loader ?? 'installed');
     if (id === INDIRECT) {
-      // `require.extensions` loads nothing.
+      // A package that passes `require` around may load anything, so it is copied itself. A use such as
+      // `require.extensions` does not count, because it loads nothing.
       if (owner !== undefined && !/^require\s*\./.test(call)) found.add(owner.directory);
       continue;
     }
@@ -69,7 +71,10 @@ export function namedPackages(
 }
 
 /**
- * Returns the directories of the packages that an argument may name, or undefined if there is no clue at all.
+ * Returns the directories of the packages that the argument of a call may name, or undefined if there is no
+ * clue at all. If a part of the argument is literal, the names must match it. Otherwise they are the packages
+ * that the function's own code has as strings, and the peer dependencies that the caller does not import.
+ * @param from the directory of the package or module with the call
  */
 function candidates(
   from: string,

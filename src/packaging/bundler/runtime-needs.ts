@@ -16,7 +16,10 @@ const FILE_MODULES = /^(?:node:)?(?:fs|fs\/promises|child_process|worker_threads
 const READS_FILES =
   /['"](?:node:)?(?:fs|fs\/promises|sqlite)['"]|__dirname|import\.meta\.(?:dirname|resolve)|,\s*import\.meta\.url|require\.resolve|process\.cwd|\.static\(|[sS]erveStatic|\.(?:sendFile|render)\(/;
 const STARTS_MODULES = /['"](?:(?:node:)?(?:child_process|worker_threads)|piscina|workerpool|tinypool)['"]/;
-/** Without one of these, child_process starts other programs than Node. */
+/**
+ * Matches code that may start Node or a thread. Without such a sign, code that imports child_process is taken
+ * to start other programs.
+ */
 const STARTS_NODE =
   /\bfork\b|execPath|['"`](?:node|npm|npx|tsx)[ '"`]|worker_threads|piscina|workerpool|tinypool/;
 
@@ -30,7 +33,10 @@ export interface RuntimeNeeds {
   readonly own: readonly string[];
   /** The directories of the installed packages that must be copied. */
   readonly packages: readonly string[];
-  /** Whose code may read files: the function's own, or only an installed package's. */
+  /**
+   * Whose code may read files. It is `own` for the function's code, `installed` if only a package's may, and
+   * undefined if none does.
+   */
   readonly reader: 'own' | 'installed' | undefined;
   /** Whose code may load modules by a path that is computed at run time. */
   readonly loader: 'own' | 'installed' | undefined;
@@ -40,8 +46,8 @@ export interface RuntimeNeeds {
 }
 
 /**
- * Examines one pass of the bundler.
- * @param root the directory of the function's first module
+ * Examines the output of one run of the bundler, and records in `packages` which package imports which.
+ * @param root the directory of the function's entry module
  */
 export function runtimeNeeds(output: Output, root: string, packages: InstalledPackages): RuntimeNeeds {
   const own: string[] = [];
@@ -63,7 +69,10 @@ export function runtimeNeeds(output: Output, root: string, packages: InstalledPa
       if (imported !== undefined && imported.directory !== directory)
         packages.addImport(directory, imported.name, imported.directory);
     }
+    // A package that resolves names from its caller's place may load any package that the function's code has
+    // as a string.
     isAnyNamed ||= looksFromOthers(file);
+    // A package that reads files next to itself, or has compiled code, does not work in a bundle.
     if (looksBeside(file) || (!seen.has(directory) && hasAddon(directory))) needed.add(directory);
     seen.add(directory);
   }

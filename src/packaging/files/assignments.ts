@@ -9,6 +9,7 @@ import { factOf } from './file-facts.ts';
 import { hasSecretName, isCodeOrPage, isTemplate, isVariableFile } from './secrets.ts';
 import { headTextOf } from './source.ts';
 
+/** The bytes that are read of a file of environment variables, such as .env. */
 const VALUES_BYTES = 1_048_576;
 /** The bytes that are read of a file of configuration. A longer file is data. */
 const CONFIGURATION_BYTES = 131_072;
@@ -30,6 +31,7 @@ const ASSIGNMENT =
   /(?:^|[,[]|(?<!\$)\{)[ \t]*(?:(?:export|ENV|-)[ \t]+|Environment=)?["']?(\w+)["']?[ \t]*[=:][ \t]*(?=(.{0,300}))/gm;
 /** Matches a variable in the form in which Kubernetes, ECS and Render list them. */
 const NAME_AND_VALUE = /\b(?:name|key)"?:[ \t]*["']?(\w+)["']?,?\s+"?value"?:[ \t]*(.{0,300})/g;
+/** Matches a value that is empty, or only refers to another variable. */
 const EMPTY = /^["']?(?:\$\{?\w+\}?)?["']?,?[ \t]*(?:[ \t]#.*)?$/;
 /** Matches a value that is a reference, a template's expression, a nested structure, or no text. */
 const NOT_LITERAL =
@@ -46,9 +48,10 @@ export function variablesIn(file: string, stat: Stats): readonly string[] {
 }
 
 /**
- * Returns the names to which a file gives a value. Any value counts in a file that is meant for values.
- * Elsewhere, a reference, a label or a placeholder does not.
- * @param place where the project has the file, which differs from `file` behind a link or in a work copy
+ * Returns the names to which a file gives a value. Any value counts in a file such as .env or secrets.json
+ * (`isMeantForValues`). Elsewhere, a reference, a label or a placeholder does not.
+ * @param place the file's path in the project. It differs from `file` if that is the target of a link, or a
+ * build's copy.
  */
 export function namesSetIn(file: string, stat: Stats, place: string): readonly string[] {
   const isExample = isTemplate(place);
@@ -84,6 +87,9 @@ function namesIn(
   return [...new Set(all.flatMap(([, name = '', rest = '']) => (counts(name, rest) ? name : [])))];
 }
 
+/**
+ * Whether the rest of a line is a real value. A value that only repeats its name, as a label does, is none.
+ */
 function isValue(name: string, rest: string, isExample: boolean): boolean {
   const [, quoted, plain = ''] = /^(?:["']([^"']*)|(.*?)(?:[,}]?\s*$|\s#|,\s*["']))/.exec(rest) ?? [];
   const value = (quoted ?? plain).trim();

@@ -1,7 +1,8 @@
 /**
- * Finds the data files that a program reads, which are its files of settings, such as JSON or YAML. A name in
- * one of them counts like a name in the code. readers.ts searches them for the names of private files, and
- * development-packages.ts for those of packages. A stage is an environment such as development or production.
+ * Finds the data files that a function's code reads, which are its files of settings, such as JSON or YAML. A
+ * name in one of them counts like a name in the code. So readers.ts searches them for the names of files that
+ * are left out of the artifact, and development-packages.ts for those of packages. A stage is an environment
+ * such as development or production.
  */
 import { basename, dirname, extname, join } from 'node:path';
 import { isReadable } from './file-choice.ts';
@@ -15,9 +16,10 @@ const FOR_ANOTHER_STAGE = /(?:^|[._-])(?:dev|development|test|testing|ci|staging
 const FOR_BROWSERS = /^(?:public|static|assets|client)$/;
 /** A file of more bytes is taken to have no settings. */
 const MAX_BYTES = 131_072;
+/** Matches the computed part of a file's name in code: `${stage}`, `{stage}`, `%s` or `' + stage + '`. */
 const PLACEHOLDER = String.raw`(?:\$?\{[^}\n]*\}|%s|['"]\s*\+[^+\n]+\+\s*['"])`;
 
-/** A file's path in the project, and the file that has its content, which may be in a work copy. */
+/** A file's path in the project, and the path from which its content is read, which may be a build's copy. */
 export interface OwnFile {
   readonly path: string;
   readonly content: string;
@@ -40,6 +42,8 @@ export function dataFilesOf<File extends OwnFile>(
     ...directories.flatMap((at) => [...words].map((word) => join(at, word))),
     ...code.flatMap((one) => pathsIn(one, directories)),
   ]);
+  // A file also counts if its directory is named, unless that is a working directory or has files for
+  // browsers, or the file is for another stage than production.
   const isInNamed = (path: string): boolean =>
     named.has(dirname(path)) &&
     !directories.includes(dirname(path)) &&

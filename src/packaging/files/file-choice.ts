@@ -1,11 +1,13 @@
 /**
  * Chooses among the files that a function may need although nobody asked to deploy them, such as those that
- * its code names. It adds them to the artifact's tree (tree.ts), and creates notices about those that it
- * leaves out. Modules (package-module.ts) and programs (package-program.ts) use it.
+ * its code names. It adds them to the tree that collects the artifact's files (tree.ts), and creates notices
+ * about those that it leaves out. package-module.ts and package-program.ts use it.
  *
  * The `add` methods differ in how certain the use of a file is. The less certain it is, the more is left out:
- * first secrets, then large files and those that Git ignores. A directory that the code reads as
- * `join(__dirname, 'dist')` may exceed the size limit for such files.
+ * first secrets, then large files and those that Git ignores. A directory that the code certainly reads, as
+ * with `join(__dirname, 'dist')`, is added whatever its size.
+ *
+ * A file's `place` is its path in the tree, and its `source` that on the disk, which differs behind a link.
  */
 import { accessSync, constants, lstatSync, readdirSync, statSync, type Stats } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -35,6 +37,7 @@ const LARGE = `over ${limits.unnamedBytes / 1_048_576} MiB`;
 
 export class FileChoice {
   readonly #tree: Tree;
+  /** The rules of the function's own .batonignore. */
   readonly #own: Rules;
   readonly #git: GitIgnore;
   readonly #settingFiles: readonly string[];
@@ -72,6 +75,7 @@ export class FileChoice {
   /**
    * Adds a path that was found in the code's text. A path that Git ignores may be the output of a build, but
    * also local data, so it is left out if it is only a guess, or large.
+   * @param isGuess true if the code has only a single word, which may mean something else than this path
    */
   addFound(path: string, isGuess: boolean): void {
     this.#add(path, (place, stat, source) =>
@@ -127,8 +131,9 @@ export class FileChoice {
   }
 
   /**
-   * Notes the entries of the function's directory that are not in the tree, except for the modules of its
-   * bundle.
+   * Records, for a notice, the entries of the function's directory that were not packaged because the code
+   * does not name them.
+   * @param bundled the modules that are in the bundle, and so are not missing
    */
   noteRest(bundled: readonly string[]): void {
     const { home } = this.#tree;
@@ -186,6 +191,7 @@ export class FileChoice {
     if (name !== '__pycache__' && ROUTINE.test(name)) return false;
     const { home } = this.#tree;
     const parents = ancestorsOf(dirname(place)).filter((at) => !contains(at, home));
+    // For a file outside the function's directory, the .batonignore files above it apply.
     const theirs = (contains(home, place) ? [] : parents)
       .map((at) => this.#rulesIn(at, IGNORE_FILE).of(place, stat.isDirectory()))
       .find((verdict) => verdict !== undefined);

@@ -16,13 +16,15 @@ import { statOf } from './source.ts';
 
 /** The age from which a file's times are reliable. It is several ticks of any kernel's clock. */
 export const SETTLED_MS = 50;
+/** A change time that is a multiple of this is taken to come from a file system with coarse times. */
 const COARSE_MS = 10;
 /**
- * The bytes of facts that stay although this deployment has not used them, because the functions of one
- * directory share their facts.
+ * The most bytes of facts that stay in the cache although this deployment has not used them. The functions of
+ * one directory share a cache, so another function may need them.
  */
 const EXTRA_BYTES = 1_048_576;
 
+/** The parts of a file's status that change when the file does. */
 export type FileVersion = Pick<Stats, 'ino' | 'size' | 'mtimeMs' | 'ctimeMs'>;
 
 /** The facts as they are stored. Their values are JSON. */
@@ -44,6 +46,7 @@ export class Facts {
     return current.getStore();
   }
 
+  /** Runs some work, during which `factOf` uses these facts. */
   during<T>(work: () => T): T {
     return current.run(this, work);
   }
@@ -83,7 +86,7 @@ export function versionText({ ino, size, mtimeMs, ctimeMs }: FileVersion): strin
  * Returns a fact about a file from the cache, or else from `read`.
  * @param question a text that identifies `read`, and all its inputs except the file
  * @param read returns JSON other than null
- * @param version the version of the file at any time before this call
+ * @param version the file's status, if the caller has already read it
  */
 export function factOf<T>(question: string, file: string, read: () => T, version?: FileVersion): T {
   const facts = Facts.current;

@@ -22,8 +22,8 @@ export class GitIgnore {
   /** Whether the rules ignore a path, which need not exist. The nearest file with a matching rule decides. */
   ignores(path: string, isDirectory: boolean): boolean {
     for (const rules of this.#above(path)) {
-      // A file whose rules ignore the deployed directory itself, such as dist/, does not apply to the files
-      // in it.
+      // A .gitignore file may ignore the deployed directory itself, as it does if the user deploys dist/. Its
+      // rules would then match every file, so they and those further up are not applied.
       if (rules.of(this.#home, true) === 'ignored') break;
       const verdict = rules.of(path, isDirectory);
       if (verdict !== undefined) return verdict === 'ignored';
@@ -31,6 +31,7 @@ export class GitIgnore {
     return false;
   }
 
+  /** Returns the rules of the directories above a path, nearest first, up to the project's root. */
   #above(path: string): readonly Rules[] {
     return ancestorsOf(dirname(path))
       .filter((directory) => contains(this.#root, directory))

@@ -1,6 +1,7 @@
 /**
- * Finds out whether Git tracks or ignores a file, for private-rules.ts. Git is run at most once for each of
- * the two lists and each repository.
+ * Finds out whether Git tracks or ignores a file. private-rules.ts uses that to decide whether a file stays
+ * out of the artifact. Git is asked for a list of all tracked files and one of all ignored files, at most
+ * once for each repository.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -49,6 +49,10 @@ export function ignoreRules(directory: string, name: string): Rules {
   return { of, included };
 }
 
+/**
+ * Whether a path is never packaged, because it is `.git` or a local cluster's directory. .batonignore is not
+ * consulted here.
+ */
 export function isLeftOut(path: string): boolean {
   return basename(path) === '.git' || holdsCluster(path);
 }
@@ -60,8 +64,9 @@ export function isWithinLeftOut(path: string, root: string): boolean {
 }
 
 /**
- * Whether a directory is a local cluster's. A file with the name of a cluster's file counts if it has tokens,
- * or cannot be read.
+ * Whether a directory is that of a local cluster, which runs on this machine. The sign is its file
+ * `CLUSTER_FILE`. An unrelated file may have that name, so it counts only if it has tokens, or cannot be
+ * read.
  */
 export function holdsCluster(directory: string): boolean {
   const file = join(directory, CLUSTER_FILE);

@@ -1,7 +1,10 @@
 /**
  * Follows the paths and imports in a function's code (references.ts) to the files that exist, and then those
- * of the code in these files. Packaging thus finds the files that a bundle reads, and those that a program or
- * a build needs from outside its directory. Paths outside the project are only reported.
+ * of the code in these files. Packaging thus finds the files that a bundled module reads, and those that a
+ * function or its build needs from outside its directory. Paths outside the project are only reported.
+ *
+ * Below, a `base` is a directory from which a relative path may start, and a `reader` is the directory of the
+ * code that names the path.
  */
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
@@ -17,7 +20,10 @@ const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*(?=\/|$)/;
 export interface NamingRules {
   /** The function's working directory. */
   readonly home: string;
-  /** Other directories in which its author may start it. */
+  /**
+   * Other directories in which the function's author may start it, so that its relative paths may be meant
+   * from there.
+   */
   readonly alternatives?: readonly string[];
   /** Whether the code in the files that are found may run, and need further files. */
   readonly isLoaded: boolean;
@@ -29,8 +35,8 @@ export class NamedFiles {
   /** The absolute paths of the found files and directories. */
   readonly paths: Set<string> = new Set();
   /**
-   * The paths that were found from an alternative directory, by the place that they need in the working
-   * directory.
+   * The paths that were found from one of `alternatives`. The key is the path under which the code will look
+   * for the file, since it runs in `home`.
    */
   readonly aliases: Map<string, string> = new Map();
   /** The packages that code outside a bundle imports, by the directory of that code. */
@@ -39,6 +45,7 @@ export class NamedFiles {
   readonly texts: Set<string> = new Set();
   /** The paths that exist, but outside the project. */
   readonly foreign: Set<string> = new Set();
+  /** The paths that are no mere guess (`isGuess`). */
   readonly #certain = new Set<string>();
   #isOutsideNeeded = false;
   /** The directories in Python's `sys.path`, and the names of the modules that are imported. */
@@ -53,13 +60,17 @@ export class NamedFiles {
     this.#root = projectRoot(rules.home);
   }
 
-  /** Scans modules whose imports a bundler has followed. */
+  /**
+   * Scans modules whose imports a bundler has followed already, so only their paths and `require.resolve`
+   * calls count.
+   */
   scanBundled(files: readonly string[]): void {
     for (const file of files) this.#scanned.add(file);
     for (const file of files) this.#scan(file, true);
     this.scan([]);
   }
 
+  /** Scans modules for paths and imports, and then the modules that these lead to. */
   scan(files: readonly string[]): void {
     for (const file of files) this.#enqueue(file);
     for (let file = this.#queue.pop(); file !== undefined; file = this.#queue.pop()) this.#scan(file, false);
@@ -118,8 +129,8 @@ export class NamedFiles {
     for (const base of new Set(isFromModule ? [reader] : [...bases, ...alternatives])) {
       const path = this.#locate(parts, base, reader);
       first ??= path;
-      // The text does not show the base, so each is tried. A second match counts only among the function's
-      // own files.
+      // The code's text does not show from which directory a path starts, so each base is tried. A match from
+      // a later base counts only if it is in the function's directory, or is the same as the first.
       if (path === undefined || (path !== first && !contains(home, path))) continue;
       if (!this.#take(path, reader, isGuess) || isFromModule) continue;
       if (!alternatives.includes(base) || !contains(base, path)) continue;
@@ -156,6 +167,7 @@ export class NamedFiles {
     }
   }
 
+  /** Adds a path that an import or a command certainly needs, if it exists. */
   #need(name: string, base: string, reader: string): void {
     const { home } = this.#rules;
     const path = this.#locate([name], base, reader);

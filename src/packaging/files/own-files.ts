@@ -1,6 +1,6 @@
 /**
  * Lists a project's own files: those that its authors write, without installed dependencies, which are many.
- * Detection and the checks of packaging search these files.
+ * Packaging searches these files to detect the kind of a project, and for its checks.
  */
 import { existsSync, readdirSync, realpathSync, statSync, type Dirent } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -10,7 +10,7 @@ import { contains, IGNORE_FILE, ignoreRules, isLeftOut } from './left-out.ts';
 export interface OwnFiles {
   /** The absolute paths of the files. A link is given as its target. */
   readonly files: readonly string[];
-  /** The directories that were entered, of which the listed one is the first. */
+  /** The directories that were entered. The first is the `root` of the listing. */
   readonly directories: readonly string[];
   /** The directories that were not entered, because a tool fills them. */
   readonly dependencies: readonly string[];

@@ -2,6 +2,8 @@
  * Creates the messages of private-files.ts: the notice that names the private files which a deployment leaves
  * out, and the errors for one that the program needs. Each gives the line for .batonignore that includes or
  * excludes the file.
+ *
+ * A private file has settings, secrets or local data (private-rules.ts). `home` is the function's directory.
  */
 import { basename, dirname, join, relative } from 'node:path';
 import type { BatonError } from '../../lib/errors.ts';
@@ -26,7 +28,9 @@ export interface LeftFile extends ProjectFile {
   readonly reason: Reason;
   /** The directory as a part of which the file is private, if there is one. */
   readonly directory: string | undefined;
+  /** Whether a line with "!" in .batonignore can include the file. */
   readonly mayInclude: boolean;
+  /** Whether it is a file of environment variables, such as .env. */
   readonly isOfVariables: boolean;
 }
 
@@ -67,8 +71,9 @@ export function refusalFor(
   const { path, reason, mayInclude, isOfVariables } = left;
   const { file, line } = ruleFor(home, path);
   const given = shellWord(relative('.', path));
-  // The file is proposed for `--env-file` only if it merely looks like a secret, and outside a preview.
-  // Values of secrets, of another function and of production must not become this function's variables.
+  // The hint proposes `--env-file` only for a file that merely looks like a secret, and not for a preview,
+  // which is a trial copy of a function. Other files have the values of secrets, of another function or of
+  // production, which must not become this function's variables.
   const toSet =
     reason === 'secret' && !isPreview
       ? `to deploy its variables instead, pass --env-file ${given}, or name it as envFile in baton.yaml`
@@ -107,8 +112,8 @@ function toRemove(secrets: readonly string[]): string {
 function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
   const isInside = contains(home, path);
   const name = isInside ? relative(home, path) : basename(path);
-  // The file is named from the working directory, because in the root of a monorepo, the bare name would mean
-  // a file that has no effect.
+  // The .batonignore is named by its path from the working directory. If the user is in the root of a
+  // monorepo, the bare name would suggest a file there, which has no effect.
   const from = contains(process.cwd(), home) ? process.cwd() : home;
   return {
     file: relative(from, join(isInside ? home : dirname(path), IGNORE_FILE)),

@@ -14,8 +14,8 @@ import { ancestorsOf, contains } from './left-out.ts';
 import { ownFiles } from './own-files.ts';
 
 /**
- * Returns the directory and those above it, without the user's home directory and its parents. That is no
- * project, even with a stray package.json or a repository of dotfiles.
+ * Returns the directory and those above it, without the user's home directory and its parents. The home
+ * directory is no project, even with a stray package.json or a repository of dotfiles.
  */
 function belowUserHome(directory: string): readonly string[] {
   const home = existsSync(homedir()) ? realpathSync(homedir()) : '/';
@@ -42,7 +42,8 @@ export function projectRoot(directory: string): string {
 export function workspaceOf(directory: string): string | undefined {
   if (!existsSync(join(directory, 'package.json'))) return undefined;
   return ancestorsOf(dirname(directory)).find((root) => {
-    // The patterns are globs, like those of .gitignore.
+    // The workspace's patterns are globs, like those of .gitignore. So they are matched with that library,
+    // where "ignored" means that the directory is a member.
     const patterns = (workspacePatterns(root) ?? []).map((glob) =>
       glob.replace(/^(!?)(?:\.\/)?(.*?)\/?$/, '$1/$2/package.json'),
     );

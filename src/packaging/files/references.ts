@@ -48,7 +48,10 @@ export interface NamedPath {
   readonly parts: readonly string[];
   /** Whether the path certainly starts at the module's own directory. */
   readonly isFromModule: boolean;
-  /** Whether it is a single word that only stands near code about files. */
+  /**
+   * True if the path is a single word that merely stands near code about files, so that it may mean something
+   * else.
+   */
   readonly isGuess: boolean;
 }
 
@@ -134,10 +137,15 @@ function scan(file: string): References {
   };
 }
 
+/** Returns a path that a framework reads without the code naming it. */
 function byDefault(name: string): NamedPath {
   return { parts: [name], isFromModule: false, isGuess: false };
 }
 
+/**
+ * Finds the string literals that may be paths. Literals with only a comma or a slash between them are joined
+ * to one path.
+ */
 function pathsIn(code: string): readonly NamedPath[] {
   const paths: NamedPath[] = [];
   let joined: (NamedPath & { parts: string[] }) | undefined;
@@ -174,7 +182,8 @@ function pathsIn(code: string): readonly NamedPath[] {
 
 /**
  * Returns the fixed beginning of a literal, such as `./data/` for `${here}/data/${name}.json`. It is empty
- * for an absolute path or a route.
+ * for an absolute path or a URL's path.
+ * @param before the code before the literal
  */
 function fixedPart(text: string, before: string): string {
   const isAppended = text.startsWith('/') && /[\w)]\s*[+,]\s*$/.test(before);

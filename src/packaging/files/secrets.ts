@@ -1,7 +1,8 @@
 /**
- * Recognizes files that may hold secrets, by their names and their first bytes. Packaging leaves such files
- * out unless the user includes them. `mayHoldSecrets` is for files that nobody asked to deploy, such as those
- * beside a module or in a site. `isSecretOfProgram` is for a program's directory, and lets more files pass.
+ * Recognizes files that may contain secrets, by their names and their first bytes. Packaging leaves such
+ * files out unless the user includes them. `mayHoldSecrets` is for files that nobody asked to deploy, such as
+ * those beside a module or in a static site. `isSecretOfProgram` is for the directory of a function that a
+ * command starts. The user deploys that as a whole, so it lets more files pass.
  */
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';
@@ -22,8 +23,9 @@ const NAMES = [
   /^baton\.ya?ml$/,
 ];
 const CONTENT = /-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----(?:\\n|\r?\n)|^baton backup \d/;
-/** Matches a token of the API, of a host or for joining. */
+/** Matches one of baton's tokens: for the API, for a host, or for joining a cluster. */
 export const CLUSTER_TOKEN: RegExp = /baton_(?:join_|host_)?[\da-f]{64}/;
+/** Matches a key with which a client may call a function. */
 const CALLER_KEY = /baton_key_[\da-f]{64}/;
 const PUBLIC_PEM = /-----BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)-----/;
 const VARIABLE = /^(?:export )?[A-Z_][A-Z\d_]*=/;
@@ -72,7 +74,8 @@ export function isVariableFile(file: string, stat: Stats, place: string): boolea
   if (isCodeOrPage(place)) return false;
   if ([place, file].some((path) => VARIABLE_FILE.test(basename(path)))) return true;
   const read = (): boolean => {
-    // A quoted value may have several lines, and a file may have spaces and some names in lower case.
+    // Before the test, quoted values are removed, because they may have several lines. Spaces around = and
+    // some names in lower case are tolerated.
     const text = headTextOf(file, HEAD_BYTES).replaceAll(/[ \t]*=[ \t]*(?:"[^"]*"?|'[^']*'?)?/g, '=');
     return /^(?:export )?[A-Z][A-Z\d_]+=/m.test(text) && hasOnlyVariables(text.replaceAll(/^\w+=/gm, 'A='));
   };
@@ -91,9 +94,9 @@ function isCodeDirectory(path: string): boolean {
 }
 
 /**
- * Whether a file or directory may hold secrets. In a package with a name such as `credentials`, only the code
- * is no secret.
- * @param parents the directories above it whose names count
+ * Whether a file or directory may contain secrets. A directory with a name such as `credentials` may be a
+ * package of the application. Its code is then no secret, but its other files are.
+ * @param parents the directories above the path whose names count
  */
 export function mayHoldSecrets(path: string, stat: Stats, parents: readonly string[]): boolean {
   const name = basename(path).toLowerCase();

@@ -21,6 +21,7 @@ export function invalidPath(message: string, hint: string): BatonError {
 
 /**
  * Locates the path that a user has named.
+ * @param shown that path as the user wrote it, which messages show
  * @throws BatonError `invalid-argument` if there is neither a file nor a directory
  */
 export function locate(shown: string): Source {

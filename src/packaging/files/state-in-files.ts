@@ -12,9 +12,11 @@ import { headOf, headTextOf, statOf } from './source.ts';
 import type { Surroundings } from '../kinds/project.ts';
 
 export interface SignOfState {
+  /** The sign's description in the warning, such as `SQLite in data.db`. */
   readonly text: string;
   /** The path at which a volume would be mounted, or undefined if the sign does not show it. */
   readonly path?: string | undefined;
+  /** True if the path is a single file, and not a directory. */
   readonly isFile?: boolean;
   /** Whether an image or a Dockerfile declares the path, so that it is no guess. */
   readonly isDeclared?: boolean;
@@ -42,9 +44,9 @@ export const isOfSqlite = ({ text, isFile }: SignOfState): boolean =>
   isFile === true || text.includes('sqlite');
 
 /**
- * Returns the signs of state in a function's code. Those of SQLite are dropped if a variable names a
- * database, which then replaces it. The value of a secret is not known, but the path of a file needs no
- * secret.
+ * Returns the signs of state in a function's code. Those of SQLite are dropped if a variable or a secret
+ * names a database, which then replaces SQLite. The value of a secret is not known. But the path of a file
+ * would need no secret, so one named like DATABASE_URL is taken to name a server.
  * @param path a function's directory, or its only file
  */
 export async function signsOfState(
@@ -129,6 +131,9 @@ function storesIn(file: string): string[] {
   ];
 }
 
+/**
+ * Returns the paths of a Dockerfile's VOLUME instructions, each with the ENV variables that point into it.
+ */
 function dockerfileVolumes(text: string): SignOfState[] {
   const lines = text.replaceAll(/\\\r?\n/g, ' ').replaceAll(/["']/g, '');
   const valuesOf = (instruction: string): string[] =>
@@ -146,7 +151,8 @@ function dockerfileVolumes(text: string): SignOfState[] {
       const variables = pairs.filter((pair) =>
         `${pair}/`.replace(/=\w+:\/*(?=\/)/, '=').includes(`=${path}/`),
       );
-      // Without the image, the function's directory takes the place of WORKDIR.
+      // If the project is deployed without its Dockerfile, the function's directory takes the place of
+      // WORKDIR. So a volume inside WORKDIR gets a relative path.
       const isInside = variables.length === 0 && isAbsolute(path) && path.startsWith(`${workDirectory}/`);
       return {
         ...declaredVolume(path),

@@ -1,8 +1,10 @@
 /**
- * Finds the files that a function's variables name for the start of its process: certificates, and modules
- * that Node loads first. They are packaged although the code does not name them (package-function.ts).
+ * Finds the files that a function's environment variables name for the start of its process: certificates,
+ * and modules that Node loads first. They are packaged although the code does not name them
+ * (package-function.ts). The imports of such a module are not followed, so they are packaged only if the
+ * function's whole directory is.
  *
- * The imports of a preloaded module are packaged only as part of a program's directory.
+ * A jail is a sandbox that sees only some of its host's files. It has the artifact at /app.
  */
 import { statSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
@@ -28,7 +30,7 @@ export interface VariableFile {
 
 /**
  * Returns the paths that variables name.
- * @param env the `env` of a function's document, which may not be validated yet
+ * @param env the function's setting `env`, which may not be validated yet
  */
 export function variableFiles(env: unknown): readonly VariableFile[] {
   return Object.entries(env ?? {}).flatMap(([variable, value]) => {
@@ -59,6 +61,7 @@ export interface FoundFiles {
   readonly notices: readonly string[];
 }
 
+/** Looks up the named files in the function's directory. */
 export function findFiles(named: readonly VariableFile[], directory: string): FoundFiles {
   const isOwn = (path: string): boolean =>
     !isAbsolute(path) &&

@@ -36,6 +36,7 @@ const SHT_DYNAMIC = 6;
 const DT_NEEDED = 1;
 const DT_RPATH = 15;
 const DT_RUNPATH = 29;
+/** Matches the symbols that show which version of glibc or Node a file needs, or that it embeds Python. */
 const TELLING_SYMBOL = /GLIBC_2\.\d+|node_register_module_v\d+|node_module_register|Py_Initialize/g;
 
 export interface Binary {
@@ -55,6 +56,7 @@ type Read = (at: number, bytes: number) => Buffer;
 
 /** Describes a compiled file. Returns undefined for other content, and for a file that cannot be read. */
 export function binaryOf(file: string, version?: FileVersion): Binary | undefined {
+  // The result is cached (file-facts.ts). `false` stands for "no binary", because undefined is not cached.
   return factOf('binary', file, () => readBinary(file) ?? false, version) || undefined;
 }
 

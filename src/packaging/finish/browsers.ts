@@ -1,7 +1,7 @@
 /**
  * Warns of a function that uses Puppeteer or Playwright, but has no browser. Their installers put the browser
- * into the user's home directory, so it is not packaged, and the trial start still passes. finish.ts runs
- * this check.
+ * into the user's home directory, so it is not packaged. The function still starts, so the deployment would
+ * succeed without showing the problem. finish.ts runs this check.
  */
 import { dirname, relative } from 'node:path';
 import type { Plan } from '../artifact/plan.ts';
@@ -13,6 +13,10 @@ import { headTextOf, statOf } from '../files/source.ts';
 import { manifestOf } from '../node/installed-packages.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
+/**
+ * The Node libraries that drive a browser. `use` matches an import of one, and `step` ends the warning's
+ * advice.
+ */
 const DRIVERS = [
   {
     name: 'Puppeteer',
@@ -32,6 +36,7 @@ const IN_PYTHON = {
   use: /^\s*(?:from|import) playwright\b/m,
   step: `and launch it with executable_path="${CHROMIUM}"`,
 } as const;
+/** Matches the path of a browser's executable in the artifact. */
 const BROWSER =
   /(?:^|\/)(?:chrome|chromium(?:\.br)?|chrome-headless-shell|headless_shell|firefox|pw_run\.sh)$/;
 /** Matches code that chooses its browser itself: one on the worker, or a remote one. */

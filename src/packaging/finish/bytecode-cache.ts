@@ -29,11 +29,13 @@ export interface Compiler {
   readonly download: () => Promise<string | undefined>;
 }
 
+/** One module to compile: its file on the disk, its path in the artifact, and the file for its bytecode. */
 type Job = readonly [source: string, path: string, target: string];
 
 /**
  * Compiles the modules that the cache lacks, and removes the bytecode that is no longer used.
- * @param variant distinguishes the functions of one origin
+ * @param origin the absolute path of the function's code, which selects the directory in the cache
+ * @param variant a value that distinguishes several functions with that path
  * @returns the bytecode by the path of its module, without the modules that do not compile
  * @throws BatonError `unavailable` if no program has the version; `io`
  */
@@ -47,8 +49,9 @@ export async function compileModules(
   const entry = new CacheEntry('bytecode', digestOf([origin, script, compiler.version, variant]));
   const directory = join(entry.path, 'bytecode');
   return entry.exclusively(async () => {
-    // The files are not synced to the disk. That is safe, because a cache entry without an installation is
-    // emptied after a reboot.
+    // The files are not synced to the disk, so a power failure may damage them. But cache.ts empties a
+    // directory of the cache after a reboot, unless it has installed packages. Writing the state records the
+    // current boot for that.
     if (entry.state.boot === undefined) {
       entry.state = {};
       trimCache(cacheDirectory());

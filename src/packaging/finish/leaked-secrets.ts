@@ -52,6 +52,8 @@ function formsOf(value: string): readonly Buffer[] {
     encodeURIComponent(value),
     value.replaceAll('&', '&amp;'),
     value.replaceAll('&', String.raw`\u0026`),
+    // Inside a longer base64 text, the value may begin at any of three offsets in a group of bytes, so there
+    // is a form for each. A short value gets only the first.
     ...(value.length < DISTINCT_CHARS ? [0] : [0, 1, 2]).map((start) => base64From(value, start)),
   ]);
   return [...forms].filter(Boolean).map((form) => Buffer.from(form));

@@ -27,6 +27,7 @@ const MAX_BYTES = 1_024;
  */
 const INLINED = `;base64,${Buffer.from('version https://git-lfs.github.com/spec/v1').toString('base64')}`;
 const BUNDLE = /\.(?:[cm]?js|css|html)$/;
+/** The beginning of the paths of a static site's files in the artifact. */
 const SITE = `${ADAPTER_DIRECTORY}/${SITE_DIRECTORY}/`;
 const ATTRIBUTES = '.gitattributes';
 /** Matches a line of .gitattributes that takes files out of LFS. Group 1 or 2 is its pattern. */
@@ -35,10 +36,11 @@ const WITHOUT_FILTER = /^(?:"(.+)"|(\S+))\s(?:.*\s)?[-!]filter(?:\s|$)/;
 export interface PointerSearch {
   /** The function's path, as the user named it. */
   readonly shown: string;
-  /** The `env` of the function's document. */
+  /** The function's environment variables, which may not be validated yet. */
   readonly env?: unknown;
+  /** The shell lines of the function's release command and background processes. */
   readonly taskLines: readonly string[];
-  /** The work copy of a build. */
+  /** The copy of the project in which a build has run, if there was one. */
   readonly builtIn?: string | undefined;
   /** A directory in which a framework has put only the files that its server needs. */
   readonly output?: string | undefined;
@@ -66,6 +68,7 @@ export function checkPointers(plan: Plan, search: PointerSearch): readonly strin
   const isUsed = ({ path, source }: File): boolean =>
     path.startsWith(SITE) || (output !== undefined && contains(output, source)) || isNamed(source);
   const literal = literalNames(project);
+  // A pointer is a mistake unless .gitattributes takes its file out of LFS.
   const isWrong = (name: string): boolean => !literal.has(basename(name));
   const used = [
     ...pointers.filter(isUsed).map(nameOf),
@@ -106,8 +109,8 @@ function hasInlinedPointer({ path, source, version }: File): boolean {
 }
 
 /**
- * Returns the names of the files that the project takes out of LFS, whose pointer text is therefore meant.
- * They have no directories, because a build may move a file.
+ * Returns the names of the files that .gitattributes takes out of LFS, so that their pointer text is the
+ * intended content. The names have no directories, because a build may move a file.
  */
 function literalNames(project: string): ReadonlySet<string> {
   const matches = linesOf(join(project, ATTRIBUTES)).map((line) => WITHOUT_FILTER.exec(line));

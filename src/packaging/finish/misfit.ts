@@ -30,7 +30,7 @@ export interface Misfit {
   readonly hint: string;
   /** Whether the file is for the workers, but links a library that they may lack. */
   readonly isOfLibrary?: boolean;
-  /** Whether the workers' reports leave it open that the file runs after all. */
+  /** True if the file may run after all, because the workers' reports do not settle it. */
   readonly isUncertain?: boolean;
 }
 
@@ -91,8 +91,10 @@ function otherLibc({ needed = [], symbols = '' }: Binary, { libraries }: Machine
 }
 
 /**
- * Checks a Node addon. One for Node-API loads in all versions. Others register by a symbol with the ABI's
- * number, or by a call, which hides the number. In that case, the Node that has compiled the addon decides.
+ * Checks a Node addon, which is a compiled `.node` file. One that uses Node-API loads in all versions of
+ * Node. Others load only in a Node with their ABI number. They either have that number in a symbol, or
+ * register by a call, which hides it. Without a usable number, an addon that was compiled here must have been
+ * compiled with the workers' major version.
  */
 function otherNode(
   path: string,
@@ -113,8 +115,8 @@ function otherNode(
 }
 
 /**
- * Checks a Python extension. The misfit is uncertain, because an environment selects its own interpreter, and
- * a command may do so too.
+ * Checks a compiled Python extension. The misfit is uncertain, because a virtual environment selects its own
+ * interpreter, and a command may do so too.
  */
 function otherPython(path: string, { pythons }: Machine): Misfit | undefined {
   const minor = /\.cpython-3(\d+)[^/]*\.so$/.exec(path)?.[1];

@@ -19,11 +19,13 @@ export interface OwnCode {
   readonly path: string;
   /** The directory in which a build has run. */
   readonly builtIn: string | undefined;
+  /** The files and directories from which the artifact is made. */
   readonly sources: Sources;
-  /** The lines and shell scripts that start it. */
+  /** The command lines and the texts of the shell scripts that start the function. */
   readonly startTexts: readonly string[];
 }
 
+/** A script of package.json. */
 export type Script = readonly [name: string, line: string];
 
 export const CODE: RegExp =
@@ -72,8 +74,9 @@ export function findInOwnCode(code: OwnCode, test: (file: string) => boolean): s
 }
 
 /**
- * Lists the code in a directory. In a project that was built, files that git ignores are left out, because
- * the output of an earlier build also contains dependencies.
+ * Lists the code in a directory, divided into auxiliary files and the rest (`main`). In a project that baton
+ * has built, files that Git ignores are left out, because the output of an earlier build also contains
+ * dependencies.
  */
 function codeIn(root: string, isBuilt: boolean): { main: string[]; auxiliary: string[] } {
   const scripts = scriptsIn(root);

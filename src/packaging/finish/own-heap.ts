@@ -1,7 +1,8 @@
 /**
- * Marks a program that sets the options of Node or Java itself, in its own code, a start script or an env
- * file. Workers usually size a program's heap to fit its memory limit, but give a marked program no heap
- * sizes. The mark is an empty file in the artifact (`OWN_HEAP_FILE`). finish.ts calls this.
+ * Marks a program (a function that a command starts) if it sets the options of Node or Java itself, in its
+ * own code, a start script or an env file. Workers usually size a program's heap to fit its memory limit, but
+ * leave the heap of a marked program alone. The mark is an empty file in the artifact (`OWN_HEAP_FILE`).
+ * finish.ts calls this.
  */
 import { basename, dirname, extname, relative } from 'node:path';
 import { ADAPTER_DIRECTORY, INTERPRETER_DIRECTORY } from '../../lib/formats.ts';
@@ -13,9 +14,9 @@ import { headOf, statOf } from '../files/source.ts';
 import { CODE, findInOwnCode, isAuxiliary, scriptsIn, scriptsRunBy } from './own-code.ts';
 
 export interface HeapSearch {
-  /** The lines of its release command and its processes. */
+  /** The shell lines of the function's release command and background processes. */
   readonly taskLines: readonly string[];
-  /** The files that its settings and variables were read from. */
+  /** The files that the function's settings and variables were read from. */
   readonly settingFiles: readonly string[];
   /** The directory in which a build has run. */
   readonly builtIn?: string | undefined;
@@ -53,6 +54,10 @@ export function withOwnHeapMark(plan: Plan, path: string, search: HeapSearch): P
   return plan;
 }
 
+/**
+ * Yields the places that may mention a heap setting. It is lazy, so the search of the whole code, which comes
+ * last, runs only if nothing was found before.
+ */
 function* mentionsIn(plan: Plan, path: string, search: HeapSearch): Generator<Mention> {
   yield ['its start command', heapSettingInCommand(plan.command)];
   const files = packagedFiles(plan.entries);

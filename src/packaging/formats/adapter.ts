@@ -1,7 +1,8 @@
 /**
- * Adds the adapter to an artifact. The adapter (src/runtime/formats) is the code that runs a static site, a
- * Cloudflare Worker, a Lambda handler or a gateway as a handler of baton. It comes with a generated module
- * that configures it, and that module is the function's entry.
+ * Adds the adapter to an artifact. baton's runtime calls a handler, a module that turns a request into a
+ * response. The adapter (src/runtime/formats) is such a handler for code of other forms: a static site, a
+ * Cloudflare Worker, a Lambda handler, or the gateway that routes requests among a Lambda project's
+ * functions. It comes with a generated module that configures it, and that module is the function's entry.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -11,8 +12,8 @@ import { ADAPTER_DIRECTORY, type AdapterConfig, type SiteFile } from '../../lib/
 import type { Entry } from '../artifact/archive.ts';
 
 /**
- * The files of a site in one list. A changed file changes the list that has its hash, so a large site has
- * several lists.
+ * The adapter's configuration lists all files of a site with their hashes. A changed file changes that list,
+ * which must then be uploaded again. So a site with more files than this gets several lists.
  */
 const FILES_PER_LIST = 4_096;
 
@@ -21,8 +22,8 @@ let code: Promise<Buffer> | undefined;
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /**
- * Returns the entries of the adapter and its configuration.
- * @param entry the path of the new module in the artifact
+ * Returns the files of the adapter and its configuration, as entries of the artifact.
+ * @param entry the path of the generated module in the artifact
  * @param module the path of the function's own module, or undefined if it has none
  */
 export async function adapterEntries(

@@ -1,7 +1,9 @@
 /**
- * Reads an OpenFaaS stack or a Knative service. baton does not import these files. Instead, foreign-files.ts
- * gives the user the commands that are derived here, with the keys that those commands drop.
- * declared-access.ts also uses the files' access rules.
+ * Reads the YAML file of an OpenFaaS stack or a Knative service. baton does not import these files. Instead,
+ * this file derives an equivalent `baton deploy` command, which foreign-files.ts shows to the user, together
+ * with the keys that the command does not cover. declared-access.ts also uses the files' access rules.
+ *
+ * The YAML is read through `Field` (field.ts). Its methods `take` and `apply` mark a key as covered.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -17,7 +19,7 @@ export interface ContainerFunction {
   readonly hint: string;
   /** The directory of its code. */
   readonly directory: string | undefined;
-  /** The key that keeps outsiders from calling it. */
+  /** The key in the file that keeps outsiders from calling the function, if there is one. */
   readonly closedBy: string | undefined;
 }
 
@@ -27,7 +29,7 @@ export interface ContainerFile {
 }
 
 export const CONTAINER_FILES: readonly string[] = ['stack.yaml', 'stack.yml', 'service.yaml', 'service.yml'];
-/** The port of OpenFaaS's watchdog. */
+/** The port of OpenFaaS's watchdog, the HTTP server in its images. */
 export const WATCHDOG_PORT = 8_080;
 
 export const KNATIVE_FUNCTION_HINT =
@@ -138,6 +140,7 @@ function variableFlag(name: string, value: Field): readonly string[] {
   return text === undefined ? [] : [`--env ${shellWord(name)}=${shellWord(text)}`];
 }
 
+/** Returns a remark that lists the keys which the command does not cover, or an empty text. */
 function dropped(top: Field): string {
   const keys = top
     .unapplied()

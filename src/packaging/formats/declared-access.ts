@@ -27,7 +27,8 @@ const MAX_PARENTS = 6;
 
 /**
  * Returns the reason why a new function must not be public, if there is one.
- * @param handler undefined if the code is no Lambda function, and empty if it is a client of the Runtime API
+ * @param handler the name of the code's Lambda handler. It is undefined if the code is no Lambda function,
+ * and empty if the code is a program that fetches its events from Lambda's Runtime API.
  */
 export function reasonToClose(path: string, handler: string | undefined): string | undefined {
   const directory = statOf(path)?.isDirectory() === true ? resolve(path) : dirname(resolve(path));
@@ -63,8 +64,13 @@ function unreadFile(
     .find((file) => file !== undefined);
 }
 
+/**
+ * Returns the reason that one file of a Lambda project (SAM or Serverless) gives for keeping the code
+ * private.
+ */
 function reasonIn(file: string, directory: string, handler: string | undefined): string | undefined {
-  // A server below an unreadable file, such as a front end, is rarely one of its functions.
+  // Other code than a Lambda function, such as a front end in a subdirectory, is rarely one of the file's
+  // functions. So an unreadable file counts against it only if both are in the same directory.
   const mayDeclare = handler !== undefined || (dirname(resolve(file)) === directory && isLambdaFile(file));
   try {
     const project = readLambdaProject(file);
@@ -87,6 +93,7 @@ function reasonOf(
   const candidates = own.length === 0 && handler !== undefined ? functions : own;
   const routes = [
     ...candidates.flatMap(allRoutesOf),
+    // An unplaced route is one whose path is unknown, so it may be a route of this code.
     ...otherRoutes.filter((one) => mayDeclare && one.isUnplaced),
   ];
   // One protected route is enough, because without the file the function would serve every path.
@@ -94,6 +101,7 @@ function reasonOf(
   if (guarded?.unread[0] !== undefined)
     return `baton cannot read ${guarded.unread[0].path.join('.')} in ${file}, which may protect it`;
   if (guarded !== undefined) return `${file} protects ${guarded.method} ${guarded.path}`;
+  // A function that the file declares without any usable HTTP route could not be called from outside there.
   const isJob = handler !== undefined && own.length > 0 && routes.every((one) => one.isUnsupported);
   return isJob ? `${file} gives it no HTTP route` : undefined;
 }

@@ -1,8 +1,10 @@
 /**
- * Creates the errors and hints for the deployment files of other platforms where baton does not import them:
- * OpenFaaS, Knative, and a Lambda project's file outside its own deployment. They give the command that
- * deploys the project. This file also reads a SAM template's event format for a handler that is deployed
- * alone.
+ * Creates the errors and hints for the deployment files of other platforms where baton does not import them.
+ * That is so for OpenFaaS and Knative, and for the file of a Lambda project (SAM or Serverless) unless the
+ * user deploys that file itself. The messages give the command that deploys the project. This file also reads
+ * a SAM template's event format for a handler that is deployed alone.
+ *
+ * `shown` is the deployed directory as the user named it.
  */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -92,8 +94,9 @@ function functionsIn(file: string | undefined): readonly DeclaredFunction[] {
 }
 
 /**
- * Returns the hint for a file that a directory's plan does not use, or undefined if it is none of these
- * files.
+ * Returns the hint for another platform's file that the deployment of a directory does not use, or undefined
+ * if it is none of these files.
+ * @param kind the kind of project that was detected in the directory
  */
 export function unusedFileHint(shown: string, name: string, kind: string | undefined): string | undefined {
   const file = join(shown, name);
@@ -108,6 +111,7 @@ export function unusedFileHint(shown: string, name: string, kind: string | undef
   const whole = declared.some(isRunnable)
     ? `baton deploy ${shellWord(file)} applies its routes, schedules and access rules`
     : `baton cannot import ${declared[0]?.field.key}, because ${obstacle}`;
+  // Even so, a few settings of a Serverless file apply if it has exactly one handler in this directory.
   const [only, other] = name.startsWith('serverless') && kind === 'lambda' ? loneHandlersIn(shown) : [];
   if (only === undefined || other !== undefined) return whole;
   const unset = [...only.env].flatMap(([key, value]) =>

@@ -1,7 +1,8 @@
 /**
- * Packages the gateway of a Lambda project: the function that serves the project's routes at one address, and
- * passes each request to the function of its route (layout.ts). Its artifact is only the adapter
- * (adapter.ts), which reads the routes from a variable.
+ * Packages the gateway of a Lambda project, which is a SAM or Serverless project that is deployed as several
+ * functions. The gateway is one more function. It serves the project's HTTP routes at one address, and passes
+ * each request to the function of its route (layout.ts). It has no code of the user. Its artifact is only
+ * baton's adapter (adapter.ts), which reads the routes from an environment variable.
  */
 import { packArtifact } from '../artifact/parts.ts';
 import type { ShownPlan } from '../package-path.ts';
@@ -9,6 +10,7 @@ import { packagedPlan, type Packaged } from '../packaged.ts';
 import { adapterEntries } from './adapter.ts';
 import { adapterEntry } from './keys.ts';
 
+/** The description of the gateway that `--plan` prints. */
 export const GATEWAY_PLAN: ShownPlan = {
   kind: 'gateway',
   reasons: ['it serves the project’s routes at one address'],
@@ -19,6 +21,10 @@ export const GATEWAY_PLAN: ShownPlan = {
   unused: [],
 };
 
+/**
+ * Returns the gateway's artifact.
+ * @param origin the path that is recorded as the source of its code
+ */
 export async function packageGateway(origin: string): Promise<Packaged> {
   const entry = adapterEntry();
   const entries = await adapterEntries(entry, { isGateway: true });

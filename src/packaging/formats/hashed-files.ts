@@ -11,8 +11,9 @@ import { readPage, targetOf } from './page.ts';
 import type { SiteOrigin } from './site-origin.ts';
 
 /**
- * Returns the names of those files.
+ * Returns the names of the files that may be cached for a year.
  * @param files the paths on the disk of all files of the site, by name
+ * @param origin the site's project, which shows whether a build wrote a file
  */
 export function hashedFiles(files: ReadonlyMap<string, string>, origin: SiteOrigin): ReadonlySet<string> {
   const candidates = [...files.keys()].filter((name) => hasHashedName(`/${name}`));

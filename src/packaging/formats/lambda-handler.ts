@@ -2,9 +2,9 @@
  * Finds the file of an AWS Lambda handler. A handler's name has AWS's form: the file without its extension, a
  * dot, and the function.
  *
- * Without the key `lambda.handler`, a handler is detected in Node's first module if that has no default
- * export. In Python, sources.ts looks in lambda_function.py, app.py, main.py, handler.py and index.py.
- * Without a local python3, only lambda_function.lambda_handler is found.
+ * The user may name it with the setting `lambda.handler`. Otherwise it is detected in the entry module of a
+ * Node project, if that has no default export. In Python, sources.ts looks in lambda_function.py, app.py,
+ * main.py, handler.py and index.py. Without a local python3, only lambda_function.lambda_handler is found.
  */
 import { basename, extname, join } from 'node:path';
 import { MODULE_EXTENSIONS } from '../node/manifest.ts';
@@ -45,8 +45,8 @@ export function namedHandler(shown: string, directory: string, name: string): La
 }
 
 /**
- * Returns a module's Lambda handler if it exports a function with a usual name, and no handler that baton
- * runs by itself.
+ * Returns a module's Lambda handler if it exports a function with a usual name. A module that also has a
+ * default export or `fetch` has none, because baton's runtime calls those directly.
  */
 export async function moduleHandler(file: string): Promise<LambdaHandler | undefined> {
   const names = (await ModuleSyntax.of(file))?.exports ?? [];

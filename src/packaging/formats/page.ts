@@ -1,6 +1,7 @@
 /**
  * Reads the scripts and links of an HTML page, and resolves links to paths in a site. Packaging uses them to
- * recognize a static site, its base path and its hashed files.
+ * recognize a static site, the path prefix that it was built for, and the files that a build has named by
+ * their content.
  */
 import { Parser } from 'htmlparser2';
 import { readSourceText } from '../../config/text.ts';

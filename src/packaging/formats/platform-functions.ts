@@ -2,6 +2,8 @@
  * Finds the server functions of a project for Vercel or Netlify. baton does not serve their directories, so
  * errors and hints give the command that deploys a single function. This file also reads netlify.toml, and
  * refuses a handler with Vercel's signature.
+ *
+ * `shown` is the project's directory as the user named it.
  */
 import { basename, extname, join, relative } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
@@ -23,6 +25,7 @@ export interface PlatformFunctions {
   readonly platform: string;
   /** The directory of the functions, as a path from the project's. */
   readonly place: string;
+  /** The command that deploys the first of these functions. */
   readonly hint: string;
 }
 
@@ -31,8 +34,8 @@ export function platformFunctions(shown: string): readonly PlatformFunctions[] {
 }
 
 /**
- * Returns the error for a handler with Node's signature, `(request, response)`. It would start, and then fail
- * every request.
+ * Returns the error for a handler with Node's signature, `(request, response)`, or undefined for any other.
+ * baton calls handlers with a Fetch API request, so that one would start, and then fail every request.
  */
 export async function nodeSignatureError(
   shown: string,
@@ -79,6 +82,8 @@ export function netlifyConfig(directory: string): Readonly<Record<string, unknow
   try {
     return parseToml(text);
   } catch (error) {
+    // These words are signs of rules that protect files. If such a file were ignored, those files would
+    // become public.
     if (!['force', 'Role', 'Basic-Auth'].some((word) => text.includes(word))) return {};
     const place = error instanceof TomlError ? `, line ${error.line}` : '';
     throw invalidPath(`${file}${place}: not valid TOML`, 'correct it, since its rules may hide files');

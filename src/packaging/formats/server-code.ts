@@ -31,13 +31,16 @@ const MAX_SCRIPT_BYTES = 131_072;
 const PAGE_OR_MEDIA = /\.(?:html?|css|svg|png|jpe?g|gif|webp|avif|ico|woff2?|ttf|otf|mp[34]|webm|pdf)$/i;
 
 /**
- * The use by a page that shows a withheld file to be meant for browsers after all. The page must load it, or
- * merely name it. With `never`, no use is enough.
+ * The condition under which a file that looks like server code is served after all. With `loaded`, a page
+ * must load it, as with a script tag. With `named`, a link to it is enough. With `never`, it is not served in
+ * any case.
  */
 export type Exception = 'never' | 'loaded' | 'named';
 
 /**
- * Returns the exception under which server code is still served, or undefined if the file is no server code.
+ * Returns the condition under which server code is still served, or undefined if the file is no server code.
+ * @param name the file's path in the site
+ * @param source its path on the disk
  * @param isGenerated whether a build wrote the file
  */
 export function serverCodeException(

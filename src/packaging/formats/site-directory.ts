@@ -1,6 +1,6 @@
 /**
  * Finds the directory of a static site that needs no build: the project itself or a usual subdirectory,
- * whichever has an index.html. The rows of kinds/site.ts use this to detect a site.
+ * whichever has an index.html. kinds/site.ts uses this to detect that a project is a site.
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -9,8 +9,8 @@ import { OWN_ORIGIN, readPage, targetOf } from './page.ts';
 
 const PLACES = ['.', 'public', 'dist', 'www', 'site'];
 /**
- * Matches the files of other projects. Beside one, an index.html is a template or a part of a server, whose
- * sources must not be published.
+ * Matches the files that mark a project in another language or for a site generator. Beside one, an
+ * index.html is a template or a part of a server, whose sources must not be published.
  */
 const OTHER_PROJECT =
   /^(?:go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|build\.gradle.*|mix\.exs|_config\.yml|.*\.(?:php|csproj))$/;

@@ -32,7 +32,10 @@ export interface Listed {
   /** Its absolute path on the disk, with links resolved. */
   readonly source: string;
   readonly stat: Stats;
-  /** The name that a line with "!" includes: its own, or that of a directory above it. */
+  /**
+   * If a line with "!" in an ignore file includes the file, the name that the line matches: the file's own,
+   * or that of a directory above it.
+   */
   readonly includedAs: string | undefined;
 }
 
@@ -51,6 +54,7 @@ export function listSite(directory: string, origin: SiteOrigin): Listing {
   const root = projectRoot(directory);
   const ownRules = ownRulesOf(directory, origin);
   const verdictOf = (name: string, isDirectory: boolean): ReturnType<Rules['of']> => {
+    // A file that a build has copied from public/ or static/ also follows the rules for its original.
     const copied = origin.isGenerated(name) ? origin.copiedFrom(name) : undefined;
     const own = ownRules(join(origin.directory, name), isDirectory);
     return own ?? (copied === undefined ? undefined : ownRules(copied, isDirectory));
@@ -66,6 +70,7 @@ export function listSite(directory: string, origin: SiteOrigin): Listing {
   };
   const files: Listed[] = [];
   const strayLinks: string[] = [];
+  // `above` has the real paths of the directories that lead here, so that a loop of links is not followed.
   const walk = (folder: string, above: readonly string[], includedAbove: string | undefined): void => {
     const entries = readdirSync(folder, { withFileTypes: true });
     for (const entry of entries.sort((one, other) => (one.name < other.name ? -1 : 1))) {
@@ -98,8 +103,8 @@ export function listSite(directory: string, origin: SiteOrigin): Listing {
 }
 
 /**
- * Returns the verdict of the ignore files, of which the nearest with a matching rule decides. The result
- * takes paths in the project, not in its work copy.
+ * Returns a function that gives the verdict of the ignore files on a path. The nearest file with a matching
+ * rule decides. The function takes paths in the project, even if the site is `served` from a build's copy.
  */
 function ownRulesOf(served: string, { directory, home }: SiteOrigin): Rules['of'] {
   const root = projectRoot(home);

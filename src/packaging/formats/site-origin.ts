@@ -1,7 +1,8 @@
 /**
- * Relates the files of a site to its project: whether a build wrote them, from which file it copied them, and
- * whether Git ignores them. A built site is served from the work copy in which the build ran, but the user's
- * rules name paths in the project. site-files.ts and site-listing.ts need both views.
+ * Relates the files of a static site to its project: whether a build wrote them, from which file it copied
+ * them, and whether Git ignores them. A built site is packaged from the work copy, a copy of the project in
+ * which the build ran. But the user's ignore rules name paths in the project itself, so site-files.ts and
+ * site-listing.ts need both views. A `name` is a file's path in the site.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -34,19 +35,21 @@ export class SiteOrigin {
     this.directory = contains(copy, served) ? join(deployed, relative(copy, served)) : served;
     const parent = dirname(this.directory);
     const isBelowProject = this.directory === deployed && existsSync(join(parent, 'package.json'));
+    // If the user deploys a directory such as dist/ directly, the project is its parent.
     const isDeployedOutput = isBelowProject && OUTPUT.test(basename(deployed));
     this.home = isDeployedOutput ? parent : contains(deployed, this.directory) ? deployed : parent;
     this.#git = new GitIgnore(this.home);
     this.#isOutput = this.#git.ignores(join(this.directory, 'index.html'), false);
   }
 
+  /** Whether a build has written the file: the present build, or an earlier one of the user. */
   isGenerated(name: string): boolean {
     return this.#isOutput || this.#isWritten(name);
   }
 
   /**
-   * Whether it is the output of an earlier build, and the present build has written the index page but not
-   * this file.
+   * Whether the file remains from an earlier build. That is so if the site is a build's output, and the
+   * present build has written the index page but not this file.
    */
   isLeftOver(name: string): boolean {
     return this.#isOutput && this.#isWritten('index.html') && !this.#isWritten(name);
@@ -71,8 +74,8 @@ export class SiteOrigin {
   }
 
   /**
-   * Whether Git ignores a file. A generated file is judged by its source, or else by its name, because rules
-   * such as `dist/` match all of them.
+   * Whether Git ignores a file. A rule such as `dist/` would match every generated file. So a generated file
+   * is judged by the file that it was copied from, or else as if it were at the top of the project.
    */
   isIgnored(name: string, isDirectory: boolean): boolean {
     if (!this.isGenerated(name)) return this.#git.ignores(join(this.directory, name), isDirectory);

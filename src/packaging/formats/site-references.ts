@@ -8,6 +8,7 @@ import { readSourceText } from '../../config/text.ts';
 import { factOf } from '../files/file-facts.ts';
 import { targetOf } from './page.ts';
 
+/** Matches the files that are searched for names of others. */
 const NAMING = /\.(?:html?|css|[cm]?[jt]sx?|json|webmanifest|toml)$/i;
 const MANIFEST = /(?:^|\/)(?:package(?:-lock)?|vercel|tsconfig)\.json$/;
 /**
@@ -29,6 +30,8 @@ export interface Reference {
 /**
  * Returns the paths that a file names. A relative path is returned twice, because in a script it may be
  * relative to the script or to the site.
+ * @param name the file's path in the site
+ * @param source its path on the disk
  */
 export function referencesIn(name: string, source: string): readonly Reference[] {
   if (!NAMING.test(name) || MANIFEST.test(name)) return [];

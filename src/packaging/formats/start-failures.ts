@@ -31,7 +31,7 @@ export function isLambdaImage({ imageCommand }: Pick<Packaged, 'imageCommand'>, 
 
 /**
  * Returns a hint if the failure is a known one.
- * @param output the reason of the failure, and the log
+ * @param output the reason of the failure, and the log of the sandbox that did not start
  */
 export function startFailureHint({ kind, implied, sources }: Packaged, output: string): string | undefined {
   const [, sdk] = /No module named '(boto3|botocore)'/.exec(output) ?? [];

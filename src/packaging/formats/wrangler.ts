@@ -87,9 +87,10 @@ export function wranglerEntries(shown: string, file: string): { hasMain: boolean
 }
 
 /**
- * Describes a Worker without a public address, and returns undefined for any other. Cloudflare serves a
- * Worker at its routes, and at workers.dev unless `workers_dev` is false. `preview_urls` concerns single
- * versions, and baton deploys no `env`, so neither gives the Worker an address.
+ * Returns the entry module of a Worker without a public address, and whether it has assets. Returns undefined
+ * for any other Worker. Cloudflare serves a Worker at its routes, and at workers.dev unless `workers_dev` is
+ * false. Two other keys are ignored: `preview_urls` gives addresses only to single versions, and `env`
+ * describes further environments, which baton does not deploy.
  * @throws BatonError `invalid-argument` if the file cannot be parsed
  */
 export function privateWorkerIn(file: string): { main: string | undefined; hasAssets: boolean } | undefined {
@@ -179,7 +180,8 @@ function bindingsIn(key: string, value: unknown): readonly string[] {
 }
 
 /**
- * Converts a Worker's cron to a trigger of baton. Cloudflare's weekdays run from 1 for Sunday to 7
+ * Converts a Worker's cron expression to a trigger of baton, which requests a path on a schedule.
+ * Cloudflare's weekdays run from 1 for Sunday to 7
  * (https://developers.cloudflare.com/workers/configuration/cron-triggers/), so they are shifted. The path has
  * the expression as it was written, because handlers compare `controller.cron` with it.
  */

@@ -2,6 +2,9 @@
  * Handles the uncompressed (plain) layers of a Docker archive, for local-image.ts. skopeo copies them into an
  * OCI layout without compressing them, and large ones are then split into pieces (split-layer.ts). A later
  * deployment of a similar image thus uploads only the pieces that have changed.
+ *
+ * An OCI layout is a directory with one file for each layer, and a manifest that lists them. A descriptor is
+ * the reference to such a file.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -17,6 +17,7 @@ interface Inspected extends BuiltFor {
   readonly Digest: string;
 }
 
+/** Runs skopeo, the program that reads container images, with retries. */
 const askRegistry = (words: readonly string[]): Promise<SkopeoOutput> => withRetries(() => runSkopeo(words));
 
 /**
@@ -50,8 +51,8 @@ export async function registryImage(
   platform.demand(written, inspected);
   const artifact = digest(inspected.Digest.replace('sha256:', ''));
   const pinned = `docker://${pinnedImage(repository, artifact)}`;
-  // The configuration is only for warnings and defaults, so a failure to read it does not stop the
-  // deployment.
+  // The image's configuration has its ports, command and volumes. Those serve only warnings and defaults, so
+  // a failure to read it does not stop the deployment.
   const configuration = await askRegistry([...platform.flags, 'inspect', '--config', ...plain, pinned]);
   return {
     ...(configuration.ok && {

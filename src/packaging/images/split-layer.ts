@@ -1,11 +1,13 @@
 /**
- * Splits an uncompressed layer of an image into pieces that another build of the same files shares, for
- * plain-layers.ts. File times would differ between builds, so they are cut out of the pieces, and stored in a
- * separate blob: the cuts. Workers restore each byte, so a tar that is misread here only shares less. The
- * format is POSIX ustar, with pax headers.
+ * Splits an uncompressed layer of an image, which is a tar file, into pieces, for plain-layers.ts. Another
+ * build of the same files gives the same pieces, so they need not be uploaded again. File times would differ
+ * between builds, so they are cut out of the pieces, and stored in a separate file: the cuts. Workers restore
+ * each byte from the pieces and the cuts, so a tar that is misread here only shares fewer pieces. The format
+ * is POSIX ustar, with pax headers.
  *
- * Layers of over 921 MiB are not split. A build without the builder's cache sends only the new times and the
- * changed pieces. It is still a new revision, for which workers unpack those layers again.
+ * Layers of over 921 MiB are not split. If an image is built again without the builder's cache, only the new
+ * times and the changed pieces are sent. It is still a new revision, for which workers unpack those layers
+ * again.
  */
 import { createHash } from 'node:crypto';
 import { rename } from 'node:fs/promises';
@@ -38,15 +40,17 @@ interface Stretch {
   readonly retained: Buffer;
   readonly cut: Buffer;
   /**
-   * Whether a new piece begins with it. The boundaries around a large file are certain. One that is drawn
-   * from a hash of the path counts unless the last piece is small.
+   * This is set if a new piece may begin here. Before and after a large file, the boundary is `certain`.
+   * Elsewhere it is `drawn` by a hash of the entry's path, and is ignored if the current piece is still
+   * small.
    */
   readonly boundary?: 'certain' | 'drawn' | undefined;
 }
 
 /**
- * Adds the blobs of a split layer to the layout, and returns their names: the cuts first, and then the
- * pieces.
+ * Writes the cuts and the pieces of a layer into the image's directory, and returns their names, which are
+ * their hashes. The cuts come first.
+ * @param layout that directory, an OCI layout
  */
 export async function splitLayer(layout: string, layer: Layer): Promise<readonly string[]> {
   // The mean size of a piece is a power of two, so that it seldom changes with the layer's size.

@@ -1,7 +1,8 @@
 /**
- * Finds out whether Python code depends on packages that are installed on this machine, outside any
- * environment of the project. A downloaded Python would lack them, so choice.ts ships none for such code
- * unless the project lists its packages.
+ * Finds out whether Python code depends on packages that are installed on this machine, outside any virtual
+ * environment of the project. baton can put a downloaded Python into an artifact, but that Python would lack
+ * these packages. So choice.ts does not do it for such code, unless the project lists its packages, so that a
+ * build can install them.
  */
 import { spawnSync } from 'node:child_process';
 import { relative } from 'node:path';
@@ -9,7 +10,10 @@ import { entriesOf, ownFiles } from '../files/own-files.ts';
 import { isForDevelopment, isPython } from '../files/references.ts';
 import { PythonModules } from '../python/probe.ts';
 
-/** Whether the code or its command names a package of this machine's `python3`. */
+/**
+ * Whether the code or its command names a package of this machine's `python3`.
+ * @param start the command line that starts the code
+ */
 export function usesHostPackages(directory: string, start: string): boolean {
   const files = ownFiles(directory)
     .files.filter(isPython)
@@ -18,6 +22,7 @@ export function usesHostPackages(directory: string, start: string): boolean {
   const modules = new PythonModules(directory, files);
   const imports = files.flatMap((file) => modules.get(file)?.requiredImports ?? []);
   const names = new Set([...imports.map((name) => name.replace(/\..*/, '')), ...start.split(/\s+/)]);
+  // `python3 -m site` prints `sys.path`, which has the directories of installed packages.
   const { stdout } = spawnSync('python3', ['-m', 'site'], { cwd: '/', encoding: 'utf8' });
   const sites = (stdout ?? '').match(/(?<=')[^'\n]+-packages(?=')/g) ?? [];
   return sites.flatMap(entriesOf).some(({ name }) => names.has(name.replace(/\..*/, '')));

@@ -24,6 +24,7 @@ export interface PythonBuild {
 /**
  * Downloads a Python for a platform, unless it is cached.
  * @param requests versions such as `3.12.1` and `3.12`, of which the first that uv knows is taken
+ * @param shell the place in which uv is run (`toolShell` in build.ts)
  * @throws BatonError `unavailable`; `damaged` if the checksum differs
  */
 export function pythonBuild(

@@ -15,7 +15,10 @@ import { describeWish, type Interpreter, type Language } from './wishes.ts';
 const MIB = 1_048_576;
 /** The parts of Python's standard library that a server does not load. */
 const UNUSED_MODULES = 'test|idlelib|tkinter|turtledemo|lib2to3|ensurepip|site-packages|config-3[^/]+';
-/** The paths that a running program needs. The workers' npm runs with the shipped Node. */
+/**
+ * Matches the paths of an interpreter that a running function needs. npm is not among them, because the
+ * workers' own npm runs with the packaged Node.
+ */
 const NEEDED: Readonly<Record<Language, RegExp>> = {
   Node: /^(?:bin|bin\/node|LICENSE)$/,
   Python: new RegExp(
@@ -24,9 +27,9 @@ const NEEDED: Readonly<Record<Language, RegExp>> = {
 };
 
 /**
- * Returns the plan with the interpreter. For a program, that is first on the PATH, so child processes get it
- * too.
- * @param isInPlace whether the function runs on this machine, with the interpreter in the cache
+ * Returns the plan, which lists the artifact's files, with the interpreter added. If a command starts the
+ * function, the interpreter is first on its PATH, so child processes get it too.
+ * @param isInPlace true under `baton dev`, where the function uses the interpreter in this machine's cache
  * @throws BatonError `too-large`
  */
 export function withInterpreter(
@@ -47,7 +50,8 @@ export function withInterpreter(
   ];
   const bin = join(isInPlace ? home : INTERPRETER_DIRECTORY, 'bin');
   const path = isInPlace ? shellWord(bin) : `"$PWD/${bin}"`;
-  // A worker puts the interpreter of an artifact on the PATH by itself.
+  // `taskSetup` precedes the function's other commands, such as its background processes. A worker puts the
+  // interpreter of an artifact on their PATH by itself, so only `baton dev` needs this line.
   const taskSetup = [...(isInPlace ? [`export PATH=${path}:"$PATH"`] : []), ...(plan.taskSetup ?? [])];
   const shipped = { ...plan, entries, notices, taskSetup };
   if (plan.runtime === 'javascript') return { ...shipped, interpreter: join(bin, 'node') };

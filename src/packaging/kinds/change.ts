@@ -1,17 +1,19 @@
 /**
  * Stops a deployment in which a guess would change the kind of a deployed function, for example from a server
- * to a static site. The user must then choose with `--kind`. table.ts checks this after detection, and
- * outputs.ts if only the build shows the kind.
+ * to a static site. The kind is the type of project that baton detects in a directory. The user must then
+ * choose with `--kind`. table.ts checks this after detection, and outputs.ts if only the build shows the
+ * kind.
  *
- * A new declaration, such as a Procfile, is no guess. It changes the stored kind without a question, unless a
- * flag had chosen the earlier kind.
+ * If the project declares its new kind, as with a new Procfile, that is no guess. It changes the stored kind
+ * without a question, unless a flag had chosen the earlier kind.
  */
 import { BatonError } from '../../lib/errors.ts';
 import type { Finding } from './kind.ts';
 import type { Deployed, Project } from './project.ts';
 
 /**
- * Refuses a finding that would change the deployed kind unasked.
+ * Refuses the result of detection if it would change the deployed function's kind without the user asking for
+ * that.
  * @throws BatonError `conflict` that names the flag for either kind
  */
 export function demandSameKind(project: Project, { kind, reason, isDeclared }: Finding): void {
@@ -19,7 +21,8 @@ export function demandSameKind(project: Project, { kind, reason, isDeclared }: F
   if (deployed === undefined || asked !== undefined || kind === undefined) return;
   const before = deployed.kind ?? kindOfOlderRevision(project, deployed, kind);
   if (before === undefined || before === kind) return;
-  // A flag outranks the project's declarations, so these do not replace it unasked.
+  // A flag outranks the project's declarations, so a declaration does not replace a kind that a flag chose.
+  // An older revision that was built from a Dockerfile is treated as chosen by a flag.
   const wasAsked = deployed.wasAsked || (deployed.kind === undefined && before === 'dockerfile');
   if (isDeclared === true && !wasAsked) return;
   const keep = before === 'server' ? 'its present kind with --kind' : `it with --kind ${before}`;
@@ -36,6 +39,7 @@ export function demandSameKind(project: Project, { kind, reason, isDeclared }: F
  */
 function kindOfOlderRevision(project: Project, { runtime }: Deployed, next: string): string | undefined {
   if (runtime === 'image') return project.has('Dockerfile') ? 'dockerfile' : undefined;
+  // The runtime `adapter` is code of baton that may already be serving a site.
   if (next !== 'site' || runtime === 'adapter') return undefined;
   return runtime === 'javascript' ? 'module' : 'server';
 }

@@ -1,6 +1,9 @@
 /**
  * Has the rows of the table of project kinds (table.ts) for compiled programs: a directory with a single
  * executable, which is deployed as it is, and a Go module, which is compiled for the workers.
+ *
+ * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
+ * starts.
  */
 import { basename, join } from 'node:path';
 import { goStep, hasGoMain } from '../builds/go-step.ts';
@@ -20,6 +23,7 @@ import { lastingCalls } from './declared.ts';
 const SERVERS = ['server', 'api', 'web', 'app'];
 const INTERPRETERS = new Set(['go', 'sh', 'bash', 'node', 'npm', 'python', 'python3']);
 
+/** The row for a directory with exactly one compiled program. */
 export const executable: Row<Finding & { readonly file: string }> = {
   kinds: ['program', 'go'],
   detect(project) {
@@ -37,6 +41,7 @@ export const executable: Row<Finding & { readonly file: string }> = {
   }),
 };
 
+/** The row for a Go module that must be compiled. `sources` are its possible main packages. */
 export const goModule: Row<Finding & { readonly sources: readonly string[] }> = {
   kinds: ['go', 'procfile'],
   detect(project) {
@@ -47,6 +52,8 @@ export const goModule: Row<Finding & { readonly sources: readonly string[] }> = 
     if (!isAsked && runsAsItIs(project, named)) return undefined;
     const sources = mainPackages(project, basename(named));
     if (sources.length === 0 || (sources.length > 1 && project.has('Dockerfile'))) return undefined;
+    // If the Procfile names a program that the module may produce, the kind is `procfile`, and the build
+    // writes that program.
     const isDeclared = isProgramName(named) && request.kind !== 'go';
     return { kind: isDeclared ? 'procfile' : 'go', reason: 'there is a go.mod', isDeclared, sources };
   },
@@ -81,6 +88,7 @@ export const goModule: Row<Finding & { readonly sources: readonly string[] }> = 
   },
 };
 
+/** Returns the program that a command line keeps running, or the empty string if there is none. */
 function programOf(line: string): string {
   const { words: [program = ''] = [], directory = '.' } = lastingCalls(callsIn(line))[0] ?? {};
   return directory !== '.' && program.includes('/') ? join(directory, program) : program;

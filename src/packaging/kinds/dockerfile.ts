@@ -1,7 +1,8 @@
 /**
- * Has the rows of the table of project kinds (table.ts) for a Dockerfile, which is built on this machine, and
- * deployed as a local image. There are two rows, because a Dockerfile that a flag or key asks for outranks
- * all other kinds, while one that is merely present comes after most.
+ * Handles a project with a Dockerfile, which is built on this machine, and deployed as a local image. It has
+ * two rows of the table of project kinds (table.ts), which are tried in order. A row's `detect` recognizes a
+ * directory, and its `plan` returns the steps that build it. A Dockerfile that a flag or baton.yaml asks for
+ * outranks all other kinds, while one that is merely present comes after most.
  */
 import { imageStep } from '../builds/image-step.ts';
 import { commandText, NO_STEPS } from '../builds/step.ts';
@@ -15,6 +16,7 @@ interface FoundFile extends Finding {
   readonly file: string;
 }
 
+/** The row for a Dockerfile that the user has asked for. */
 export const askedDockerfile: Row<FoundFile> = {
   kinds: ['dockerfile'],
   detect(project) {
@@ -27,6 +29,10 @@ export const askedDockerfile: Row<FoundFile> = {
   plan,
 };
 
+/**
+ * The row for a Dockerfile that is merely present. It does not apply with `--no-build` or a build command of
+ * the user.
+ */
 export const dockerfile: Row<FoundFile> = {
   kinds: ['dockerfile'],
   detect(project) {

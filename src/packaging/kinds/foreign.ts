@@ -2,6 +2,9 @@
  * Has the rows of the table of project kinds (table.ts) for projects that only another framework can run: a
  * single function of the Serverless Framework, and a Streamlit script. table.ts tries these rows only if no
  * other detects the directory, or if its choice could not serve (`needsFramework`).
+ *
+ * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
+ * starts.
  */
 import { join, resolve } from 'node:path';
 import { pythonSteps } from '../builds/python/steps.ts';
@@ -16,6 +19,7 @@ import { serverModuleOf } from './servers.ts';
 
 const STREAMLIT_FILES = ['streamlit_app.py', 'app.py', 'main.py', 'Home.py', 'Hello.py'];
 
+/** The row for a directory whose serverless.yml declares exactly one function. */
 const serverlessLambda: Row<Finding & { readonly handler: string }> = {
   kinds: ['lambda'],
   detect({ shown }) {
@@ -55,7 +59,10 @@ const streamlit: Row<Finding & { readonly file: string }> = {
 
 export const FOREIGN: readonly Row[] = [serverlessLambda, streamlit];
 
-/** Whether the table has chosen a module or a script that only its own framework can run. */
+/**
+ * Whether the kind that the table has detected could not serve requests. That is so if its module or script
+ * is really a handler in serverless.yml or a Streamlit script, which only its own framework can run.
+ */
 export async function needsFramework(project: Project, { kind }: Finding): Promise<boolean> {
   if (kind !== 'module' && kind !== 'python') return false;
   const { directory, shown } = project;

@@ -1,7 +1,7 @@
 /**
- * Predicts the facts about a function's code for `--plan` (shown-plan.ts), without building or packaging it:
- * the runtime, the command, and the facts that imply further keys, such as a Lambda handler. A build may show
- * more.
+ * Predicts facts about a function's code for `baton deploy --plan` (shown-plan.ts), without building or
+ * packaging it. They are the runtime, the command, and the facts from which further settings follow, such as
+ * a Lambda handler. A build may show more.
  */
 import { join } from 'node:path';
 import { hasSteps } from '../builds/step.ts';
@@ -12,22 +12,30 @@ import { resultOf } from './outputs.ts';
 import type { Project } from './project.ts';
 
 export interface Foreseen {
+  /** The function's settings `runtime` and `command`. */
   readonly keys: { readonly runtime: string; readonly command: readonly string[] };
+  /** The facts from which the command line derives further settings. */
   readonly implied: Implied;
 }
 
+/** Predicts the facts for a directory, from the plan of how it would be built and started. */
 export async function foreseenInProject(project: Project, plan: ProjectPlan): Promise<Foreseen> {
   const { output, kind, steps } = plan;
   if (output.type === 'lambda') return foreseenIn({ ...program([]), lambda: output.handler });
+  // A Lambda function without a handler is a program that fetches its events from Lambda's Runtime API.
   if (kind === 'lambda') return foreseenIn({ ...program([]), lambda: '' });
   if (output.type === 'module' && project.has(output.file))
     return foreseenIn({ kind: 'module', entry: join(project.directory, output.file) });
+  // If a build is needed, its result does not exist yet, so the plan's description stands in for the command.
   const start = hasSteps(steps) ? program([plan.start]) : (await resultOf(plan, project, undefined)).start;
   if (start.kind === 'image' || output.type === 'image')
     return { keys: { runtime: 'image', command: [] }, implied: {} };
   return foreseenIn(start);
 }
 
+/**
+ * Predicts the facts for code whose start is known: a program with its command, a static site or a module.
+ */
 export async function foreseenIn(start: Start): Promise<Foreseen> {
   if (start.kind === 'program') {
     const { command, lambda: handler, hasSessions = false } = start;

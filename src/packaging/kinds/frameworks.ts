@@ -5,6 +5,9 @@
  *
  * Next.js runs from .next/standalone; Nuxt, Nitro and SolidStart from .output; SvelteKit from build/; and
  * Astro with the server of @astrojs/node.
+ *
+ * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
+ * starts. A `Start` describes the built result: a command, or a directory of static files.
  */
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,12 +35,16 @@ interface Layout extends Pick<NodeBuild, 'env'> {
   readonly start: string;
   /** A file of a finished build. With it and the packages, a start script runs as it is. */
   readonly finished: string;
+  /** The compiler's caches, which stay between builds. */
   readonly caches?: readonly string[];
-  /** Matches the adapters for other platforms. `hint` has the lines that replace them. */
+  /**
+   * Matches the framework's adapter packages that build for other platforms. `hint` explains how to replace
+   * them.
+   */
   readonly foreign?: RegExp;
   /**
    * Returns the start of the built server, or undefined if the build left none.
-   * @param isCopy whether the directory is a work copy, which may be written to
+   * @param isCopy true if the directory is baton's copy of the project, which may be written to
    */
   readonly server: (built: Project, isCopy: boolean) => Start | undefined;
 }
@@ -98,6 +105,7 @@ const LAYOUTS: Readonly<Record<string, Layout>> = {
 
 /** Matches the names of a framework's sources. A directory without any has only the output of a build. */
 const SOURCES = /^(?:src|app|pages|routes|server|app\.vue|.*\.config\.[cm]?[jt]s)$/;
+/** Matches the adapter packages whose output baton can run. */
 const OWN_ADAPTER = /^@(?:astrojs\/|sveltejs\/adapter-)(?:node|static)$/;
 
 export const framework: Row<Finding & { readonly slug: string }> = {
@@ -107,6 +115,8 @@ export const framework: Row<Finding & { readonly slug: string }> = {
     if (found === undefined) return undefined;
     const slug = found.slug ?? '';
     const layout = LAYOUTS[slug];
+    // `isWhole` is true if the framework's build is the whole application, and not only a part beside the
+    // project's own server.
     const isWhole =
       layout === undefined ? await isSiteGenerator(project, found) : !(await hasOwnServer(project, layout));
     const kind = layout === undefined || project.request.kind === 'site' ? 'site' : 'node';
@@ -134,7 +144,8 @@ export const framework: Row<Finding & { readonly slug: string }> = {
 
 /**
  * Returns the start of a framework's output, which is a server or a static site.
- * @param isCopy whether the directory is a work copy, in which the build has run
+ * @param slug Vercel's name for the framework
+ * @param isCopy true if the directory is baton's copy of the project, in which the build has run
  */
 export async function frameworkStart(built: Project, slug: string, isCopy: boolean): Promise<Start> {
   const layout = LAYOUTS[slug];

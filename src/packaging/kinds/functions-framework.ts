@@ -2,6 +2,9 @@
  * Has the row of the table of project kinds (table.ts) for Google's Functions Framework, in Node or Python
  * (https://github.com/GoogleCloudPlatform/functions-framework). The framework has its own server, so such a
  * function is deployed as a program that starts this server.
+ *
+ * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
+ * starts. The target is the function in the user's code that the server calls.
  */
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
 import { namesOf, requirementsOf } from '../builds/python/requirements.ts';
@@ -60,10 +63,14 @@ export const functionsFramework: Row = {
   },
 };
 
+/**
+ * Returns the command that starts the server for Python, with the project's virtual environment if it has
+ * one.
+ */
 export function pythonFrameworkStart(directory: string): Start {
   const environment = pythonEnvironment(directory);
   const python = environment === undefined ? 'python3' : `${environment}/bin/python`;
-  // The last word marks the command as that of a WSGI application.
+  // The last word is only the shell's `$0`. wsgi.ts recognizes a WSGI application by it.
   return program(['sh', '-c', `exec ${python} -c ${shellWord(PYTHON_SERVER)}`, 'wsgi']);
 }
 
@@ -77,8 +84,9 @@ function scriptOf(project: Project): string | undefined {
 }
 
 /**
- * Detects the framework in a Node project. The package alone is no declaration, because a handler or a server
- * may use it for local tests.
+ * Detects the framework in a Node project. Having the package is not enough, because a handler or a server
+ * may use it for local tests. So the project must start it in its start script, or have no other way to
+ * start.
  */
 async function inNode(project: Project): Promise<Finding | undefined> {
   const isDeclared = scriptOf(project) !== undefined;

@@ -1,9 +1,10 @@
 /**
- * Has the rows of the table of project kinds (table.ts) for AWS Lambda: a handler that the key `lambda`
- * names, a custom runtime, and a handler that is found in Python code.
+ * Has the rows of the table of project kinds (table.ts) for AWS Lambda: a handler that the setting
+ * `lambda.handler` names, a custom runtime, and a handler that is found in Python code. A row's `detect`
+ * recognizes a directory, and its `plan` returns the steps that build it, and how the result starts.
  *
- * A Node handler that is a directory's first module needs no row here. It is packaged as any module, and
- * plan-start.ts recognizes it by its exports.
+ * A Node handler in a directory's entry module, such as index.js, needs no row here. It is packaged as any
+ * module, and plan-start.ts recognizes it by its exports.
  */
 import { basename, dirname } from 'node:path';
 import { stepsIfUnprepared } from '../builds/needed-steps.ts';
@@ -32,8 +33,9 @@ export const namedLambda: Row<FoundHandler> = {
 };
 
 /**
- * The row for a client of Lambda's Runtime API: a Go package that a project's file names, or a `bootstrap`
- * with the key `lambda`.
+ * The row for a custom runtime, which is a program that fetches its events from Lambda's Runtime API. It is
+ * either a Go package that a SAM or Serverless file names, or a file `bootstrap` together with the setting
+ * `lambda.event`.
  */
 export const customRuntime: Row<Finding & { readonly goPackage: string | undefined }> = {
   kinds: ['lambda'],
@@ -56,6 +58,10 @@ export const customRuntime: Row<Finding & { readonly goPackage: string | undefin
   },
 };
 
+/**
+ * The row for a handler in Python. A project that also has a Node entry module gets it only with `--kind
+ * lambda`.
+ */
 export const pythonLambda: Row<FoundHandler> = {
   kinds: ['lambda'],
   async detect(project) {
@@ -79,6 +85,7 @@ export function lambdaFileStart(shown: string, file: string, name: string | unde
 
 async function plan(project: Project, { handler }: FoundHandler): Promise<Recipe> {
   const file = findHandler(project.directory, handler)?.file;
+  // If the handler's file is missing, the project's build script may create it.
   const isUnbuilt = file === undefined && project.mayBuild && project.script('build') !== undefined;
   let steps = NO_STEPS;
   if (isUnbuilt) steps = await nodeSteps(project);
@@ -87,6 +94,11 @@ async function plan(project: Project, { handler }: FoundHandler): Promise<Recipe
   return { name: 'AWS Lambda handler', steps, output: { type: 'lambda', handler }, start: handler };
 }
 
+/**
+ * Returns the start of a handler. For Python, the command is only the interpreter, and plan-start.ts adds the
+ * script that calls the handler.
+ * @param environment the relative path of the project's virtual environment, if it has one
+ */
 export function lambdaStart({ file, name }: LambdaHandler, environment: string | undefined): Start {
   if (!file.endsWith('.py')) return { kind: 'module', entry: file, lambda: name };
   return { ...program([environment === undefined ? 'python3' : `${environment}/bin/python`]), lambda: name };

@@ -1,9 +1,12 @@
 /**
  * Has the rows of the table of project kinds (table.ts) for Node projects without a framework that builds
- * them: handlers, servers and start scripts. A directory's first module is the file that package.json or a
- * usual name, such as index.js, makes its entry (servers.ts).
+ * them. A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the
+ * result starts.
  *
- * After a build, the script `start:prod` is preferred to `start`.
+ * Such a project is a handler, which is a module that exports a function for baton to call, or a server that
+ * listens by itself, or it has a start script. A directory's first module is the file that package.json or a
+ * usual name, such as index.js, makes its entry (servers.ts). After a build, the script `start:prod` is
+ * preferred to `start`.
  */
 import { realpathSync } from 'node:fs';
 import { dirname, extname, join, relative } from 'node:path';
@@ -34,8 +37,9 @@ interface FoundFile extends Finding {
 }
 
 /**
- * The row for a directory with a first module. It leaves the directory to later rows if that is a JavaScript
- * server that runs as it is, or if a declared command loads it.
+ * The row for a directory with a first module. It leaves the directory to later rows in two cases: the module
+ * is a JavaScript server that runs as it is, or it exports no handler and the project has a start script or a
+ * Procfile.
  */
 export const firstModule: Row<FoundFile> = {
   kinds: ['module', 'node', 'lambda', 'program'],
@@ -62,8 +66,8 @@ export const firstModule: Row<FoundFile> = {
         start: file,
       };
     const steps = await stepsIfUnprepared(project, join(project.directory, file));
-    // A server that is built is started by the project's own command, because its compiler knows its options,
-    // and the command where the result is.
+    // If a server needs a build, the project's own start command is used instead of bundling the source. The
+    // project's compiler knows the right options, and its command knows where the result is.
     if (kind === 'node' && steps.build.length > 0) {
       const web = procfileLine(project.directory);
       if (web !== undefined) return procfileRecipe(project, web);
@@ -74,6 +78,7 @@ export const firstModule: Row<FoundFile> = {
   },
 };
 
+/** The row for a package.json with a start script. */
 export const startScript: Row<Finding & { readonly line: string }> = {
   kinds: ['node'],
   detect(project) {
@@ -96,6 +101,7 @@ export const listeningServer: Row<FoundFile & { readonly readsPort: boolean }> =
   },
   async plan(project, { file, readsPort }) {
     const steps = await stepsIfUnprepared(project, join(project.directory, file));
+    // A TypeScript server that needs an installation is bundled, which also compiles it.
     if (hasSteps(steps) && extname(file).includes('t')) return moduleRecipe(file, steps);
     const command = ['node', ...(readsPort ? [] : LISTEN_ON_PORT), file];
     return { name: 'Node application', steps, output: { type: 'command', command }, start: `node ${file}` };

@@ -11,16 +11,22 @@ import type { Project } from './project.ts';
 import { readSourceText } from '../../config/text.ts';
 
 interface Language {
+  /** The files of which any marks a project in this language. */
   readonly files: readonly string[];
   /**
    * Matches a start command that needs the project's packages. With `build`, the match is the path of the
    * build's output.
    */
   readonly started: RegExp;
+  /** Returns the command that builds the project, for the languages that baton can build. */
   readonly build?: (project: Project) => readonly string[];
+  /** Returns the advice on how to deploy such a project. */
   readonly hint: (project: Project) => string;
 }
 
+/**
+ * Returns the command for a build tool, which is the project's wrapper script, such as mvnw, if it has one.
+ */
 const wrapped = (project: Project, tool: string): readonly string[] =>
   project.has(`${tool}w`) ? ['sh', `${tool}w`] : [tool];
 const maven = (project: Project): readonly string[] => [

@@ -1,6 +1,7 @@
 /**
- * Finds out whether the code to deploy is a Cloudflare Worker that has no public address there. A new
- * function of such code is not made public either. findings.ts calls this.
+ * Finds out whether the code to deploy is a Cloudflare Worker that has no public address on Cloudflare,
+ * according to its wrangler file, which is its configuration there. A new function of such code is not made
+ * public on baton either. findings.ts calls this.
  */
 import { dirname, relative, resolve } from 'node:path';
 import { isBatonError } from '../../lib/errors.ts';
@@ -36,9 +37,11 @@ function keepsPrivate(file: string, { path, kind, project }: Code): boolean {
   const worker = readLeniently(file);
   if (worker === undefined) return false;
   const { main, hasAssets } = worker;
+  // If the wrangler file is above the deployed path, it counts only if that path contains the Worker's entry.
   if (dirname(file) !== resolve(path))
     return main !== undefined && contains(resolve(path), findModule(main) ?? main);
-  // A project may keep a private Worker, such as a job, beside its public site or server.
+  // A project may keep a private Worker, such as a job, beside its public site or server. So the file counts
+  // only if the deployed code is the Worker's: its assets, its module, or a framework's build.
   if (kind === 'site') return hasAssets;
   return (
     kind === 'worker' ||

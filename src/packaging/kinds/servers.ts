@@ -1,8 +1,8 @@
 /**
  * Finds a directory's first module, and other signs that it has code for a server. The first module is the
- * entry that package.json or a usual name gives, unless that is a script for the browser. Rows of the table
- * of kinds (table.ts) use these signs, so that a project with pages or a site generator is not taken for a
- * static site if it also has a server.
+ * entry that package.json or a usual name gives, unless that is a script for the browser. The detection of a
+ * project's kind (table.ts) uses these signs, so that a project with pages or a site generator is not taken
+ * for a static site if it also has a server.
  */
 import { join, relative } from 'node:path';
 import { hasNodePackages } from '../builds/node/node-steps.ts';
@@ -61,12 +61,13 @@ export function hasListeningModule(project: Project): boolean {
   return modules.some((file) => file !== undefined && listeningModule(file) !== undefined);
 }
 
+/** Whether the first module may export a handler, a function that baton calls for each request. */
 export async function hasHandler(project: Project): Promise<boolean> {
   const first = await firstModuleOf(project);
   return first !== undefined && (await ModuleSyntax.of(first))?.mayExportHandler === true;
 }
 
-/** Whether a bundler may only make the assets of a project in another language. */
+/** Whether the project is in Go, PHP or Ruby, so that a JavaScript bundler in it may only make its assets. */
 export function hasOtherLanguage(project: Project): boolean {
   return (
     project.request.kind !== 'site' &&
@@ -83,6 +84,7 @@ export async function hasServer(project: Project, hasBuiltSite = false): Promise
   const { directory } = project;
   const line = declaredLine(project) ?? '';
   const calls = expandedCalls(project);
+  // A start script that serves a finished build counts as a server if it can run as it is.
   const servesBuild =
     hasBuiltSite &&
     calls.some(

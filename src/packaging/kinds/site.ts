@@ -2,6 +2,9 @@
  * Has the rows of the table of project kinds (table.ts) for static sites: one that needs no build, and one
  * that a bundler builds. It also finds the site that a build has left, for frameworks.ts and outputs.ts.
  * formats/site.ts then packages the files.
+ *
+ * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
+ * starts. `built` is the project in the directory in which its build has run.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -28,7 +31,8 @@ type Site = Start & { readonly kind: 'site' };
  * @param places the directories to try first
  */
 export function builtSite(built: Project, places: readonly string[] = []): Site | undefined {
-  // New pages in a site without a generator are only a part of it.
+  // The project may be a site of its own pages, to which the build has only added more. A directory with new
+  // pages is then a part of that site, and not the site itself.
   const written = places.length === 0 && siteInPlace(built) !== undefined ? [] : writtenPlaces(built);
   const place = [...places, ...OUTPUTS, ...written].find(
     (at) => built.has(`${at}/index.html`) || built.has(`${at}/200.html`),
@@ -62,6 +66,7 @@ interface FoundSite extends Finding {
   readonly place: string | undefined;
 }
 
+/** The row for a site that needs no build. */
 export const staticSite: Row<FoundSite> = {
   kinds: ['site'],
   detect(project) {
@@ -79,8 +84,8 @@ export const staticSite: Row<FoundSite> = {
 };
 
 /**
- * The row for a site whose script has the name of a first module, such as index.js, and would otherwise be
- * taken for a handler.
+ * The row for a site whose script for the browser has the usual name of an entry module, such as index.js. It
+ * would otherwise be taken for the function's code.
  */
 export const pageWithScript: Row<FoundSite> = {
   kinds: ['site'],
@@ -108,7 +113,10 @@ function planSite(_project: Project, { place }: FoundSite): Recipe {
   };
 }
 
-/** The row for a page whose scripts are bundled by a tool that the list of frameworks does not have. */
+/**
+ * The row for a page whose scripts are bundled by a tool such as webpack, which frameworks.ts does not
+ * recognize.
+ */
 export const bundledSite: Row = {
   kinds: ['site'],
   async detect(project) {
@@ -121,6 +129,7 @@ export const bundledSite: Row = {
     )
       return undefined;
     const calls = expandedCalls(project);
+    // The project's start command, if it has one, must belong to the bundler or its development server.
     const isOwnLine = calls.length === 0 || calls.some(({ words }) => OF_BUNDLER.test(words.join(' ')));
     if (
       !isOwnLine ||

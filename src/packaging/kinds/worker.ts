@@ -1,7 +1,10 @@
 /**
  * Has the row of the table of project kinds (table.ts) for Cloudflare Workers, which are unrelated to baton's
- * workers. The project's wrangler file gives the entry, the variables, the crons and the assets. A file with
- * assets and no entry describes a static site.
+ * workers. A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how
+ * the result starts.
+ *
+ * The project's wrangler file, its configuration for Cloudflare, gives the entry module, the variables, the
+ * schedules and the assets, which are static files. A file with assets and no entry describes a static site.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -36,7 +39,8 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
     const { kind: asked } = project.request;
     if (path === undefined || (asked === undefined && hasOtherStart(project))) return undefined;
     const { hasMain, hasAssets } = wranglerEntries(project.shown, path);
-    // A server may keep its pages on Cloudflare too, so assets alone do not outrank it.
+    // A project with a server of its own may keep its pages on Cloudflare too. So a file with only assets
+    // makes it a site only if it has no server.
     if (!hasMain && (!hasAssets || (asked === undefined && (await hasServer(project))))) return undefined;
     const file = basename(path);
     const kind = hasMain || asked === 'worker' ? 'worker' : 'site';
@@ -74,6 +78,10 @@ export function hasFramework(project: Project): boolean {
   return FRAMEWORKS.some((name) => project.packages.has(name));
 }
 
+/**
+ * Returns the steps of the build: the wrangler file's build command, or else the project's build script if
+ * the entry or the assets may be its output.
+ */
 async function stepsOf(project: Project, { file, config }: Wrangler): Promise<Steps> {
   const { main, assets, build, pages_build_output_dir: pages } = config;
   if (!project.mayBuild) return NO_STEPS;

@@ -1,7 +1,11 @@
 /**
- * Decides how the code of a function that a Lambda project declares is built and started, or why baton cannot
- * run it. layout.ts calls this for each function. The code is either a handler in Node or Python, or a client
- * of Lambda's Runtime API, such as a program in Go or Rust.
+ * Decides how the code of a function in a Lambda project (a SAM template or a serverless.yml) is built and
+ * started, or why baton cannot run it. layout.ts calls this for each function. The code is either a handler
+ * in Node or Python, or a client: a program, as in Go or Rust, that fetches its events from Lambda's Runtime
+ * API.
+ *
+ * The file is read through `Field` (field.ts). `take` and `apply` mark a key as used, and the user is warned
+ * of the others.
  */
 import { basename, extname, join, normalize } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
@@ -19,6 +23,7 @@ export interface LambdaCode {
   readonly handler?: string;
   /** The main package of a client in Go. */
   readonly goPackage?: string;
+  /** The command that starts a client that is not in Go. */
   readonly command?: readonly string[];
   /** A shell command that writes the program. */
   readonly build?: string;
@@ -52,8 +57,9 @@ export function isRunnable(declared: DeclaredFunction): boolean {
 }
 
 /**
- * Returns the handler's names by the entry points of SAM's esbuild. The file names the handler by its bundle,
- * but baton bundles the entry point itself.
+ * Returns the names that the handler has in the sources, if SAM builds it with esbuild. The template names
+ * the handler by the file that esbuild writes. But baton bundles the sources itself, so it needs the entry
+ * point's path.
  */
 function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[] {
   if (build?.at('BuildMethod').text !== 'esbuild') return [];
@@ -73,8 +79,8 @@ function bundledHandlers({ build, handler }: DeclaredFunction): readonly string[
 function clientOf({ field, directory, handler, runtime, build }: DeclaredFunction): LambdaCode | string {
   const isFile = (name: string): boolean => statOf(join(directory, name))?.isFile() === true;
   const method = build?.at('BuildMethod');
-  // For Go and Rust, a Makefile is not used, and so is reported as not applied. It usually compiles for AWS's
-  // processor.
+  // For Go and Rust, baton compiles the sources itself, because a Makefile usually compiles for AWS's
+  // processor. So the method `makefile` is not marked as used here, and the user is warned of it.
   if (method?.text !== 'makefile') method?.take();
   const names = [basename(handler, '.go'), field.key].filter((name) => name !== '');
   const places = names.flatMap((name) => ['.', 'cmd', 'functions', 'src'].map((at) => join(at, name)));

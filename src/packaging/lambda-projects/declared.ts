@@ -5,6 +5,9 @@
  * A value is unknown if it is a reference that the project's files cannot resolve (references.ts). The types
  * record that instead of guessing, so that a deployment can retain the deployed value, and can count an
  * unknown access rule as a protection.
+ *
+ * A `Field` (field.ts) is a key of the file. Its methods `take` and `apply` mark it as used, and the user is
+ * warned of the others. A route is protected if AWS would restrict who may call it.
  */
 import type { LambdaRoute } from '../../lib/formats.ts';
 import type { Field } from './field.ts';
@@ -24,20 +27,25 @@ export interface DeclaredRoute extends LambdaRoute {
    * `isDeclared` is true if the API is a resource of the file.
    */
   readonly api?: { readonly id: string; readonly isDeclared: boolean } | undefined;
+  /** True for a route of API Gateway's HTTP API, as opposed to its REST API. */
   readonly isHttpApi?: boolean;
   /** Whether its path is unknown, so that it may match any request. */
   readonly isUnplaced?: boolean;
   /**
-   * This is set if its method or its path is unknown. It then stands for up to `count` routes with these
-   * rules.
+   * This is set if the route's method or path is unknown. The route then stands for up to `count` real routes
+   * with these rules.
    */
   readonly undetermined?: Pick<DeclaredRoute, 'isProtected' | 'api' | 'isHttpApi'> & {
     readonly count: number;
   };
-  /** The keys and values that count as its protection because baton cannot read them. */
+  /**
+   * The parts of the file that baton cannot read, and that may be access rules. The route counts as protected
+   * because of them.
+   */
   readonly unread: readonly Field[];
 }
 
+/** The verdict on whether routes are protected, with the unreadable parts that led to it. */
 export type Guard = Pick<DeclaredRoute, 'isProtected' | 'unread'>;
 
 export interface Declarations {
@@ -64,12 +72,13 @@ export interface DeclaredFunction {
   readonly routes: readonly DeclaredRoute[];
   /** Its function URL. */
   readonly url: DeclaredRoute | undefined;
+  /** The function's schedules, in the form of baton's triggers. */
   readonly triggers: readonly object[];
   /** How many further schedules it may have, whose times or state are unknown. */
   readonly unknownTriggers: number;
   /** The keys of `limits` whose values are unknown, and `env` if the function may have further variables. */
   readonly unknownKeys: readonly string[];
-  /** The key with an unknown value that its code depends on. */
+  /** A key whose value is unknown, and without which the function's code cannot be found. */
   readonly unknownCode: Field | undefined;
 }
 
@@ -164,7 +173,8 @@ export function settingsOf(
     env: variablesOf(...variables),
     limits: {
       timeoutMs: seconds === undefined ? undefined : seconds * 1_000,
-      // A lower limit than baton's default is not applied, because a sandbox also holds baton's adapter.
+      // A lower limit than baton's default is not applied, because a sandbox also runs baton's code that
+      // calls the handler.
       memoryLimitMiB: Number(memory.text) >= DEFAULT_MEMORY_LIMIT_MIB ? memory.takeNumber() : undefined,
       max: max.takeNumber(),
     },
@@ -236,7 +246,7 @@ export function corsOf(cors: Field, origins?: string): DeclaredCors | undefined 
   const unknown = Object.entries(fields).flatMap(([key, one]) =>
     one?.isUnknown || one?.children.some((item) => item.isUnknown) ? key : [],
   );
-  // A REST API takes the values of the headers, in quotes of their own.
+  // In a REST API, each value is the text of a header, with quotes of its own, which are removed here.
   const written = Object.entries<Field | undefined>(lists).flatMap(([key, one]) => {
     const text = one?.takeList().join().replaceAll("'", '');
     return text ? [[key, text] as const] : [];

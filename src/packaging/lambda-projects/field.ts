@@ -7,7 +7,10 @@ import type { BatonError } from '../../lib/errors.ts';
 import { invalidPath } from '../files/source.ts';
 import { childOf, entriesOf, UNKNOWN, type Tree } from './tree.ts';
 
-/** A function that replaces a reference by its value, or by UNKNOWN. Other nodes stay as they are. */
+/**
+ * A function that replaces a reference, such as `!Ref Stage`, by its value, or by UNKNOWN if the project's
+ * files do not have that. Other nodes stay as they are.
+ */
 export type Resolve = (tree: Tree) => Tree;
 
 export class Field {
@@ -34,12 +37,13 @@ export class Field {
     return this.#tree.value !== undefined;
   }
 
+  /** Whether the value is a reference that could not be resolved. */
   get isUnknown(): boolean {
     return this.#tree.value === UNKNOWN;
   }
 
   /**
-   * Whether the field exists and is not false. An unknown value counts as on, so that a protection is never
+   * Whether the field exists and is not false. An unknown value counts as on, so that an access rule is never
    * overlooked.
    */
   get isOn(): boolean {
@@ -79,6 +83,7 @@ export class Field {
     return this;
   }
 
+  /** Marks the field, with all that is below it, as applied. */
   apply(): this {
     this.#isApplied = true;
     return this;

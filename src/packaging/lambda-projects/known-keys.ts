@@ -1,7 +1,8 @@
 /**
- * Lists the keys of routes and APIs whose effect on access is known, for sam.ts and serverless.ts: either a
- * reader checks them, or they have none. Any other key in these places may be an access rule of a plugin or a
- * later version, and counts as one.
+ * Lists the keys of routes and APIs whose effect on access is known, for sam.ts and serverless.ts, which read
+ * the files of AWS SAM and the Serverless Framework. Either those readers check such a key, or it has no
+ * effect on who may call a route. Any other key in these places may be an access rule of a plugin or a later
+ * version, so its route counts as protected.
  */
 import type { Field } from './field.ts';
 
@@ -45,8 +46,8 @@ export function unknownKeys(place: Place, ...maps: readonly Field[]): readonly F
 }
 
 /**
- * Returns the places where these maps or lists may have further entries, from a reference, an included file
- * or a loop.
+ * Returns the fields at which these maps or lists may have further entries that baton cannot see, because
+ * they come from a reference, an included file or a loop.
  */
 export function unreadEntries(...maps: readonly Field[]): readonly Field[] {
   return maps.flatMap((map) =>

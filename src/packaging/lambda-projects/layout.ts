@@ -1,10 +1,13 @@
 /**
- * Maps a Lambda project to ordinary functions of baton, its members. import.ts then deploys those. A member
- * is a handler, or a gateway: a function that passes each request to the function of its route.
+ * Maps a Lambda project, which is a SAM template or a serverless.yml, to ordinary functions of baton, its
+ * members. import.ts then deploys those. A member either runs the code of a declared function, or is a
+ * gateway: a function that passes each request to the function of its route. Each member has an address, at
+ * which it is called.
  *
  * A single function gets the project's name. Of several, each gets a name of its own, and a gateway gets the
- * project's. Open and protected routes together need a second gateway, because baton checks credentials for a
- * whole function. An API that competes with an earlier one for a request gets gateways of its own.
+ * project's. A route is protected if AWS would restrict who may call it, and otherwise open. Both types
+ * together need a second gateway, because baton checks credentials for a whole function. If two APIs of the
+ * project send the same request to different functions, the later one gets gateways of its own.
  */
 import { crc32 } from 'node:zlib';
 import { PRIVATE_SUFFIX, type LambdaRoute } from '../../lib/formats.ts';
@@ -111,8 +114,9 @@ export function functionNameOf(
 }
 
 /**
- * Removes the routes whose path is unknown (`unplaced`), and protects the routes that their requests could
- * fall to. If one of them has an access rule, all routes are protected.
+ * Removes the routes whose path is unknown (`unplaced`). A request for such a route could fall to a route
+ * with a wildcard or a parameter, so those become protected. If an unplaced route has an access rule, all
+ * routes become protected.
  */
 function placed(
   routes: readonly DeclaredRoute[],
@@ -125,6 +129,7 @@ function placed(
     .map((one) => (isClosed(one) ? { ...one, isProtected: true } : one));
 }
 
+/** Returns the members with the gateways added that their routes need. */
 function withGateways(
   handlers: readonly Member[],
   project: string,
@@ -175,6 +180,10 @@ function demandSmallEnough({ root, functions, otherRoutes }: LambdaProject): voi
   }
 }
 
+/**
+ * Returns the name of a member. It avoids the name of the project's gateway for protected routes, and
+ * shortens a long name with a hash.
+ */
 function memberName(project: string, id: string): string {
   const name = `${project}-${nameOf(id)}`;
   if (name === project + PRIVATE_SUFFIX) return `${name}-function`;
@@ -184,8 +193,8 @@ function memberName(project: string, id: string): string {
 }
 
 /**
- * Returns the routes and the reach of an address. It gets no routes if baton can serve none, and the function
- * then takes JSON events.
+ * Returns the routes of an address, and how callers reach it. If baton can serve none of the routes, the
+ * address gets none, and the function then takes a request's body as a JSON event.
  */
 function addressOf(declared: readonly DeclaredRoute[]): Pick<Member, 'routes' | 'reach'> {
   const served = declared.filter((one) => !one.isUnsupported);

@@ -17,8 +17,12 @@ import { childOf, entriesOf, readTree, type Tree } from './tree.ts';
 
 export interface LambdaProject extends Declarations {
   readonly file: string;
+  /** The top of the file, through which its keys are read and marked as applied (field.ts). */
   readonly root: Field;
-  /** The parameters whose defaults do not count, because SAM's configuration has other values. */
+  /**
+   * The SAM parameters whose defaults do not count, because a file such as samconfig.toml gives them other
+   * values.
+   */
   readonly overridden: readonly string[];
 }
 
@@ -61,6 +65,7 @@ export function lambdaFilesIn(directory: string): readonly string[] {
  */
 export function readLambdaProject(file: string): LambdaProject | undefined {
   const tree = readTree(file);
+  // A serverless.yml has the key `provider`, and a SAM template does not.
   if (childOf(tree, 'provider') === undefined) {
     const isOverridden = overridesFor(file);
     const root = rootOf(tree, samReferences(tree, isOverridden));
@@ -88,8 +93,9 @@ function rootOf(tree: Tree, resolve: Resolve): Field {
 }
 
 /**
- * Reads the handlers of a directory's serverless.yml for a deployment without that file. Such a handler gets
- * only literal values. The result is empty unless the file is valid, and for AWS.
+ * Reads the handlers of a directory's serverless.yml, for a deployment of the directory's code that does not
+ * import that file. References in the file are not resolved, so such a handler gets only literal values. The
+ * result is empty unless the file is valid, and for AWS.
  */
 export function loneHandlersIn(directory: string): readonly LoneHandler[] {
   const file = SERVERLESS_FILES.map((name) => join(directory, name)).find((one) => statOf(one)?.isFile());

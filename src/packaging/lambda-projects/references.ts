@@ -1,7 +1,8 @@
 /**
- * Resolves the references in a Lambda project's file, such as `!Ref` and `${self:custom.name}`, as far as the
- * project's own files have their values. All others become UNKNOWN, and are never guessed. project.ts gives
- * one of these resolvers to the file's fields (field.ts).
+ * Resolves the references in a SAM template or a serverless.yml, such as `!Ref` and `${self:custom.name}`, as
+ * far as the project's own files have their values. All others become UNKNOWN, and are never guessed. A
+ * resolver is a function from a node of the parsed file (tree.ts) to its resolved form. project.ts chooses
+ * the one with which a file is read.
  */
 import { dirname, resolve } from 'node:path';
 import { limits } from '../../lib/limits.ts';
@@ -34,7 +35,8 @@ export function samReferences(root: Tree, isOverridden: IsOverridden): Resolve {
   const defaultOf = (name: unknown): string | undefined => {
     const parameter = childOf(root, 'Parameters', String(name));
     const [type, value] = ['Type', 'Default'].map((key) => childOf(parameter, key)?.value);
-    // The default of such a parameter is only the name under which AWS stores the value.
+    // The default of a parameter of AWS's Parameter Store (SSM) is only the name under which AWS stores the
+    // value.
     const isStored = typeof type === 'string' && type.startsWith('AWS::SSM::');
     return typeof value === 'string' && !isStored && !isOverridden(String(name), value) ? value : undefined;
   };
@@ -78,6 +80,7 @@ export function serverlessReferences(root: Tree, file: string): Resolve {
     for (let match = VARIABLE.exec(text); match !== null; match = VARIABLE.exec(text)) {
       const [whole, terms = ''] = match;
       let found: Tree | undefined;
+      // A variable may list alternatives, as in `${opt:stage, 'dev'}`. The first that has a value counts.
       for (const term of terms.match(/(?:'[^']*'|"[^"]*"|[^,])+/g) ?? [])
         found ??= lookUp(term.trim(), tree, depth);
       if (whole === text) return found ?? unknown(tree);

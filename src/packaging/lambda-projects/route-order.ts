@@ -3,6 +3,9 @@
  * choose. It also finds the APIs of a project that cannot share an address, because they send the same
  * request to different functions. layout.ts calls both. A route is greedy if it matches any number of
  * segments, as `/files/{path+}` does.
+ *
+ * An address is one function of baton that serves a list of routes. A route is protected if AWS would
+ * restrict who may call it, and otherwise open. Its `target` is the function that handles it.
  */
 import type { DeclaredRoute } from './declared.ts';
 
@@ -37,8 +40,8 @@ export function ordered(routes: Routes, notices: string[]): Routes {
 export interface Addresses {
   readonly main: Routes;
   /**
-   * The routes of the further APIs by id. Such an API sends some request to another function than an earlier
-   * API does.
+   * The routes of the APIs that need an address of their own, by the API's id. Such an API sends some request
+   * to another function than an earlier API does.
    */
   readonly further: ReadonlyMap<string, Routes>;
 }
@@ -67,8 +70,9 @@ export function addressesOf(routes: Routes, notices: string[]): Addresses {
 }
 
 /**
- * Whether two routes send some request to different functions. The two APIs that a file gets without
- * declaring them act as one, unless the routes have the same path.
+ * Whether two routes send some request to different functions. A file may have routes without declaring an
+ * API, and then gets an implicit REST API and HTTP API. Those two act as one, unless the routes have the same
+ * path.
  */
 function competes(one: DeclaredRoute, other: DeclaredRoute): boolean {
   if (!one.api || !other.api || one.target === other.target || !overlaps(one, other)) return false;
@@ -76,8 +80,9 @@ function competes(one: DeclaredRoute, other: DeclaredRoute): boolean {
 }
 
 /**
- * Adds the protected routes of other APIs that would fall to a wider open route, whose function may have the
- * same code.
+ * Adds protected routes of other APIs to the routes of an address. Without such a route, its requests could
+ * match a wider open route here. That route's function may have the same code, which would then serve them
+ * without a check.
  */
 function withGuards(own: Routes, all: Routes): Routes {
   const guards = all.filter((route) => {

@@ -1,7 +1,7 @@
 /**
- * Finds the parameters of a SAM template that SAM's configuration files, such as samconfig.toml, override.
- * baton does not know which of their environments is meant, so it uses none of the values. references.ts
- * treats an overridden parameter as unknown.
+ * Finds the parameters of an AWS SAM template that SAM's configuration files, such as samconfig.toml,
+ * override. Those files may have values for several environments, and baton does not know which is meant, so
+ * it uses none of them. references.ts treats an overridden parameter as unknown.
  */
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
@@ -30,6 +30,10 @@ const CONFIG_FILE = /^samconfig.*\.(?:toml|ya?ml|json)$/;
 const PAIR =
   /(?<!\S)(?:ParameterKey=(\w+),ParameterValue|(?!Parameter(?:Key|Value)=)(\w+))=(?:"([^"]*)"|'([^']*)'|(\S*))/g;
 
+/**
+ * Reads the configuration files beside a template and in the directory above, and returns the test for its
+ * parameters.
+ */
 export function overridesFor(template: string): IsOverridden {
   const directory = dirname(resolve(template));
   const overrides = [directory, dirname(directory)].flatMap((at) =>

@@ -4,6 +4,11 @@
  *
  * baton applies none of AWS's access rules. So a route counts as protected if the template has any such rule
  * for it, or a part that baton cannot read and that may be one.
+ *
+ * The template is read through `Field` (field.ts). `take` and `apply` mark a key as used, and the user is
+ * warned of the others. A value is unknown if it is a reference that baton cannot resolve. `guard` is the
+ * protection that applies to all routes of the template, and an unplaced route stands for routes whose paths
+ * are unknown.
  */
 import { join } from 'node:path';
 import {
@@ -70,6 +75,7 @@ function protectsSamApi(resource: Field, template: Field): boolean {
   return (authorization.exists && authorization.text !== 'NONE') || own.at('ApiKeyRequired').isOn;
 }
 
+/** Returns the resource that a field refers to, by `Ref` or by its name. */
 function resourceAt(reference: Field, template: Field): Field {
   const id = childOf(reference.written, 'Ref')?.value ?? reference.text;
   return template.at('Resources', typeof id === 'string' ? id : '');
@@ -130,6 +136,8 @@ function routeOf(
   const type = event.at('Type').text;
   const on = event.at('Properties');
   const parts = [on.at('Method'), on.at('Path')];
+  // An event of another or an unknown type may still be a route, which baton cannot serve. It counts as
+  // protected.
   if (type !== 'Api' && type !== 'HttpApi') {
     const mayBeRoute = type === undefined ? event.exists : on.children.some(({ key }) => key === 'Path');
     return mayBeRoute
@@ -141,6 +149,8 @@ function routeOf(
     throw event.error('its Path or its Method is missing', 'set both under Properties');
   const id = on.at(type === 'Api' ? 'RestApiId' : 'ApiId');
   const resource = resourceAt(id, template);
+  // A route of an API that is not a SAM resource of this template counts as protected, because its rules are
+  // defined elsewhere.
   const isForeign = id.exists && resource.at('Type').text !== `AWS::Serverless::${type}`;
   const own = resource.at('Properties');
   const globals = template.at('Globals', type);
@@ -199,6 +209,7 @@ function protectionOf(event: Field, api: Field, globals: Field): Guard {
   return { isProtected: protections.includes(true), unread };
 }
 
+/** Returns the route of a function URL, if the function has one. */
 function urlOf(url: Field, macros: readonly Field[]): DeclaredRoute | undefined {
   if (!url.exists) return undefined;
   url.at('InvokeMode').take();

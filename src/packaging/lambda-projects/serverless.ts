@@ -4,6 +4,10 @@
  *
  * baton applies none of AWS's access rules. So a route counts as protected if the file has any such rule for
  * it, or a part that baton cannot read and that may be one.
+ *
+ * The file is read through `Field` (field.ts). `take` and `apply` mark a key as used, and the user is warned
+ * of the others. A value is unknown if it is a reference that baton cannot resolve. `guard` is the protection
+ * that applies to all routes of the file, and an unplaced route stands for routes whose paths are unknown.
  */
 import {
   corsOf,
@@ -27,7 +31,7 @@ const GUARDING_PLUGIN = /auth|waf|whitelist|allowlist|api-?key/i;
 const GUARDING_RESOURCE = /^(?:AuthorizationType|AuthType|ApiKeyRequired)$|::WebACLAssociation$/;
 const GUARDING_PROPERTY = /^(?:Policy|PRIVATE|DisableExecuteApiEndpoint)$/;
 
-/** The part of a function that its handler gets when it is deployed alone. */
+/** The settings of a function that still apply if its code is deployed alone, without importing this file. */
 export interface LoneHandler extends Pick<DeclaredFunction, 'env'> {
   /** The name of the handler. It is undefined unless the function is in Node or Python. */
   readonly handler: string | undefined;
@@ -76,6 +80,7 @@ function runtimeOf(own: Field, provider: Field): string {
   return own.at('runtime').or(provider.at('runtime')).take() ?? 'nodejs';
 }
 
+/** Returns the version of API Gateway's payload format that a route's events have. */
 function payloadOf(provider: Field, isRest: boolean): DeclaredRoute['event'] {
   return isRest || provider.at('httpApi', 'payload').take()?.startsWith('1') === true ? '1.0' : '2.0';
 }
@@ -229,6 +234,7 @@ function protectionOf(event: Field, on: Field, provider: Field, guard: Guard): G
   };
 }
 
+/** Returns the route of a function URL, if the function has one. */
 function urlOf(url: Field, guard: Guard): DeclaredRoute | undefined {
   if (!url.exists || (url.take() ?? 'true') !== 'true') return undefined;
   url.at('invokeMode').take();

@@ -1,7 +1,7 @@
 /**
- * Parses the YAML of another platform's file into a tree whose nodes know their lines, so that errors can
- * name them. Aliases and merge keys are resolved, within limits on depth and size. Readers use the tree
- * through field.ts.
+ * Parses another platform's YAML file, such as a SAM template, into a tree whose nodes know their lines, so
+ * that errors can name them. Aliases and merge keys are resolved, within limits on depth and size. Other code
+ * reads the tree through field.ts.
  */
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type ParsedNode } from 'yaml';
 import type { BatonError } from '../../lib/errors.ts';
@@ -19,7 +19,7 @@ export interface Tree {
    * whose keys are its indexes.
    */
   readonly value: string | ReadonlyMap<string, Tree> | typeof UNKNOWN | undefined;
-  /** The node's key, if its map has had that key before. */
+  /** The node's key, which is set only if the same map has defined that key before. */
   readonly repeatedKey?: string;
 }
 
@@ -110,8 +110,8 @@ function documentTree(contents: ParsedNode | null, placeAt: (offset: number) => 
 }
 
 /**
- * Returns the entries that `<<` merges into a map. A variable cannot be merged here, so it stays under that
- * key, where readers notice it.
+ * Returns the entries that `<<` merges into a map. A text such as `${file(…)}` cannot be merged here. It
+ * stays under the key `<<`, which shows later code that the map may have further entries.
  */
 function mergedEntries(tree: Tree): (readonly [string, Tree])[] {
   return typeof tree.value === 'string' ? [['<<', tree]] : entriesOf(tree);

@@ -1,7 +1,12 @@
 /**
  * Finds files that declare Lambda functions in a form that baton does not read, such as serverless.ts, or a
  * project for CDK or Terraform. They may have access rules, so declared-access.ts does not make the code of
- * such a function public.
+ * such a function public. A template is a file of AWS SAM or CloudFormation.
+ *
+ * There are two finders, and each looks into one directory, which is the code's or one above it.
+ * `unreadProjectFile` finds the usual project files in another format than YAML. `otherDeclaration` searches
+ * more widely. It is used only for Lambda code without a file that baton reads, because other templates
+ * beside such a file are usually copies that a build has made.
  */
 import { readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
@@ -10,8 +15,8 @@ import { headTextOf, statOf } from '../files/source.ts';
 
 const SERVERLESS_FILE = /^serverless\.(?:[cm]?[jt]s|json)$/;
 /**
- * Matches the words of a configuration. A module such as serverless.js without them may be the handler that
- * wraps a server.
+ * Matches words that a configuration for the Serverless Framework has. A module such as serverless.js without
+ * them may be the handler that wraps a server.
  */
 const SERVICE = /\b(?:provider|service)\b/;
 const OTHER_TOOL = /^(?:cdk\.json|sst\.config\.ts|serverless[.-].+\.(?:[cm]?[jt]s|json|ya?ml))$/;
@@ -21,8 +26,8 @@ const FUNCTION = /AWS::(?:Serverless|Lambda)::Function|"aws_lambda_function"/;
 /**
  * Returns a directory's template.json, or its configuration for the Serverless Framework in another format
  * than YAML.
- * @param handlerFile undefined if the code is no Lambda handler, in which case a file's name alone does not
- * count
+ * @param handlerFile the file of the deployed Lambda handler, which is itself no configuration. It is
+ * undefined for other code, and a file then counts only if its text looks like a configuration.
  */
 export function unreadProjectFile(directory: string, handlerFile: string | undefined): string | undefined {
   const template = join(directory, 'template.json');
@@ -33,8 +38,10 @@ export function unreadProjectFile(directory: string, handlerFile: string | undef
 }
 
 /**
- * Returns a template under any name, or the file of another tool. A template above the code counts only if it
- * names the subdirectory that leads there.
+ * Returns a file of another tool, or a template or Terraform file under any name that declares a Lambda
+ * function. Such a file above the code counts only if it names the subdirectory that leads to the code.
+ * @param directory the directory that is searched
+ * @param code the directory of the code that is deployed
  */
 export function otherDeclaration(directory: string, code: string): string | undefined {
   const [subdirectory = ''] = relative(directory, code).split(sep);

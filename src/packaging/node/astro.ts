@@ -1,6 +1,6 @@
 /**
- * Reads the domains that a built Astro server allows. Astro takes its host from a request only if that is
- * allowed (https://docs.astro.build/en/reference/configuration-reference/#securityalloweddomains).
+ * Reads the domains that a built Astro server allows. Astro trusts the host name in a request only if it is
+ * on that list (https://docs.astro.build/en/reference/configuration-reference/#securityalloweddomains).
  * package-path.ts attaches the list to its result, and host-warnings.ts compares it with the function's
  * addresses.
  */
@@ -18,7 +18,8 @@ export interface DomainPattern {
 const IN_MANIFEST = /"allowedDomains":\s*(\[[^\]]*\])/;
 
 /**
- * Reads the manifest that the build has put into the server, since the configuration is code.
+ * Reads the list from the server that the build has written. The project's configuration is code, so it
+ * cannot be read without running it.
  * @returns undefined if the directory has no such server, or its Astro is too old to have the setting
  */
 export function allowedDomainsOf(directory: string): readonly DomainPattern[] | undefined {

@@ -12,7 +12,10 @@ import { isReadable } from '../files/file-choice.ts';
 
 const SHELL = /^#!.*\b(?:ba|da|z)?sh\b/;
 
-/** Returns the words of a command, and of the scripts in package.json and the shell scripts that it names. */
+/**
+ * Returns the words of a command, and of the scripts in package.json and the shell scripts that it names.
+ * @param home the directory in which the command runs
+ */
 export function commandWords(home: string, command: readonly string[]): ReadonlySet<string> {
   const { scripts = {} } = manifestOf(home);
   const split = (text: string): readonly string[] => text.split(/[\s=;&|<'"()`]+/);
@@ -41,8 +44,9 @@ function shellLines(file: string): readonly string[] {
 }
 
 /**
- * Returns the directories that a command reaches, which are the project and the packages in it that the
- * command names, as in `npm start -w api`. It also returns the words of all scripts that it runs there.
+ * Returns the directories that a command reaches (`homes`). They are the project, and the packages in it that
+ * the command names, as in `npm start -w api`. `words` has the words of all scripts that the command runs
+ * there.
  */
 export function reachOf(
   directory: string,

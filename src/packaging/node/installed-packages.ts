@@ -91,6 +91,7 @@ export function findPackage(name: string, from: string): string | undefined {
   return path === undefined ? undefined : realpathSync(path);
 }
 
+/** Whether a package has a native addon, which is compiled code that Node loads from a file. */
 export function hasAddon(directory: string): boolean {
   if (existsSync(join(directory, 'binding.gyp'))) return true;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
@@ -118,6 +119,7 @@ export class InstalledPackages {
   #places: ReadonlyMap<string, string> = new Map();
   readonly #copied = new Set<string>();
 
+  /** Records that the package in the directory `from` imports `name`, which is in the directory `to`. */
   addImport(from: string, name: string, to: string): void {
     const known = this.#imports.get(from) ?? new Map<string, string>();
     this.#imports.set(from, known.set(name, to));
@@ -151,7 +153,10 @@ export class InstalledPackages {
     return this.#places.get(join('node_modules', name)) === directory;
   }
 
-  /** Adds the packages at the tree's root, where all its modules find them. */
+  /**
+   * Adds the copied packages to the artifact's files. They go into a node_modules at its root, where all
+   * modules find them.
+   */
   addTo(tree: Tree): void {
     for (const [place, directory] of this.#places) {
       // A package of a workspace is a directory in which people work, so files that may hold secrets are left

@@ -1,7 +1,8 @@
 /**
- * Recognizes modules that listen on a port by themselves instead of exporting a handler. Such a module must
- * be started as a program. The rows of the table of kinds (table.ts) and the bundler both need this
- * distinction, which mostly comes from patterns in the source text.
+ * Recognizes modules that listen on a port by themselves instead of exporting a handler, which is a function
+ * that baton's runtime calls for each request. A module that listens must be started with `node`. The
+ * detection of a project's kind (table.ts) and the bundler both need this distinction, which mostly comes
+ * from patterns in the source text.
  */
 import { ModuleSyntax } from './module-syntax.ts';
 import { codeOf } from '../files/source.ts';
@@ -21,8 +22,8 @@ export interface ListeningModule {
   /** Whether the module seems to take its port from the environment. */
   readonly readsPort: boolean;
   /**
-   * Whether it exports its application, and listens only if it is Node's main module, which it is not in a
-   * bundle.
+   * True if the module exports its application, and listens only if it is Node's main module. In a bundle it
+   * is not the main module, so it then does not listen.
    */
   readonly isGuarded: boolean;
 }
@@ -35,13 +36,16 @@ export function listeningModule(file: string): ListeningModule | undefined {
   const exportsApplication = [...text.matchAll(NODE_APPLICATION)].some(([, name = '']) =>
     new RegExp(`(?:export\\s+default\\s|module\\.exports\\s*=)\\s*${name}\\b`).test(text),
   );
+  // A module with exports counts as a handler, unless it exports an application of a Node framework and also
+  // calls `listen`.
   if (isExport && !(exportsApplication && /\.listen\s*\(/.test(text))) return undefined;
   return { readsPort: /\bPORT\b/.test(text), isGuarded: isExport && GUARD.test(text) };
 }
 
 /**
- * Describes a module as `listeningModule` does, with one exception. An exported application that listens only
- * for its hooks is a handler, because only baton's runtime calls them.
+ * Describes a module as `listeningModule` does, with one exception. A module may have hooks such as
+ * `beforeFreeze`, which baton's runtime calls, and listen only inside a function, to warm its application up.
+ * If it also exports the application, it is a handler, because the hooks would not be called otherwise.
  */
 export async function selfListening(file: string): Promise<ListeningModule | undefined> {
   const listening = listeningModule(file);

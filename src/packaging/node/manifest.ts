@@ -9,6 +9,7 @@ import { invalidPath, statOf } from '../files/source.ts';
 import { readSourceText } from '../../config/text.ts';
 
 export const MODULE_EXTENSIONS: readonly string[] = ['.ts', '.mts', '.tsx', '.js', '.mjs', '.cjs', '.jsx'];
+/** The conditions of "exports" that are followed, in order of preference. */
 const CONDITIONS = ['node', 'import', 'require', 'default'];
 
 export interface ProjectManifest {
@@ -20,6 +21,7 @@ export interface ProjectManifest {
 
 /**
  * Reads a directory's package.json. The result is empty if there is none.
+ * @param shown the directory as the user named it, for the error
  * @throws BatonError `invalid-argument` if the file is not JSON
  */
 export function readManifest(shown: string, directory: string): ProjectManifest {

@@ -1,7 +1,8 @@
 /**
  * Finds facts about a JavaScript or TypeScript module in its syntax tree, such as its exports and the
- * parameters of its functions. Detection uses them to distinguish handlers of various platforms from servers
- * and from scripts for the browser. The module is compiled to JavaScript and parsed, but not run.
+ * parameters of its functions. The detection of a project's kind uses them to distinguish handlers, which
+ * export a function for a platform to call, from servers and from scripts for the browser. The module is
+ * compiled to JavaScript and parsed, but not run.
  */
 import { parse, type AnyNode, type Function as FunctionNode, type Program } from 'acorn';
 import { full, fullAncestor } from 'acorn-walk';
@@ -13,9 +14,10 @@ import { build } from 'esbuild';
  */
 export const LAMBDA_NAMES: readonly string[] = ['lambdaHandler', 'lambda_handler', 'handler'];
 const HANDLER_NAMES = new Set(['default', 'fetch', 'scheduled', ...LAMBDA_NAMES]);
+/** The names of the functions that a module may define for baton's runtime to call, its hooks. */
 const HOOKS = new Set(['beforeFreeze', 'afterResume']);
 const RESPONSE_CALL = /\.(?:end|write|writeHead|setHeader|send|json|status|redirect)\(/;
-/** Stands for the exports of a CommonJS module that only its run would show. */
+/** The name that stands for exports of a CommonJS module that only running it would show. */
 const UNKNOWN = '*';
 
 interface Place {
@@ -26,6 +28,7 @@ interface Place {
 
 export class ModuleSyntax {
   readonly #code: string;
+  /** The exports that esbuild has found. The list is empty for a CommonJS module. */
   readonly #declared: readonly string[];
 
   private constructor(code: string, declared: readonly string[]) {
@@ -56,8 +59,8 @@ export class ModuleSyntax {
   }
 
   /**
-   * Whether it has a hook of baton's runtime, and calls `listen` only in functions, as a hook does to warm an
-   * application up.
+   * Whether the module has a hook of baton's runtime, and calls `listen` only inside functions, as a hook
+   * does to warm an application up.
    */
   get leavesListeningToHooks(): boolean {
     const found = this.#collect(({ node, isInFunction }) => {
@@ -71,7 +74,8 @@ export class ModuleSyntax {
   }
 
   /**
-   * Whether it defines a `fetch`, or a function of a request, as a handler does and a page's script does not.
+   * Whether the module defines a `fetch`, or a function of a request, as a handler does and a page's script
+   * does not.
    */
   get takesRequests(): boolean {
     const keys = this.#collect(({ node }) => (node.type === 'Property' ? [nameOf(node) ?? ''] : []));
@@ -104,6 +108,10 @@ export class ModuleSyntax {
     return [...found].filter((name) => RESPONSE_CALL.test(`.${name}(`));
   }
 
+  /**
+   * Visits each node, and returns the distinct texts that `visit` gives. If the code does not parse, the
+   * result is UNKNOWN.
+   */
   #collect(visit: (place: Place) => readonly string[]): readonly string[] {
     const tree = treeOf(this.#code);
     if (tree === undefined) return [UNKNOWN];

@@ -1,7 +1,7 @@
 /**
  * Finds the packages and the configuration that an installed package may load, although its manifest does not
- * declare them. used-packages.ts uses this, so that such a package is not left out as a development
- * dependency. The package's modules are searched as text.
+ * declare them. baton leaves development dependencies out of an artifact, and used-packages.ts uses this so
+ * that a package which is loaded in this way stays. The package's modules are searched as text.
  */
 import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -37,8 +37,12 @@ const CERTAIN_IMPORT =
   /^(?:(?:(?:const|let|var) [^=;(]+|[\w.]+ ?)= ?)?require\(['"]([^'"]+)|^(?:import|export|\})(?:[^'"(;\n]* from)? ['"]([^'"]+)/gm;
 
 export interface Loads {
+  /** The names of the packages that it imports, and does not declare as dependencies. */
   readonly packages: readonly string[];
-  /** The beginnings of names that it computes. An empty one stands for any development dependency. */
+  /**
+   * The fixed beginnings of package names that it computes. An empty one stands for any development
+   * dependency.
+   */
   readonly prefixes: readonly string[];
   /** The names of the files of configuration that it mentions, without their extensions. */
   readonly configuration: readonly string[];

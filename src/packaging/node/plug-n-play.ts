@@ -1,8 +1,8 @@
 /**
- * Finds the packages that a program needs if Yarn has installed them with Plug'n'Play, for
- * package-program.ts. There is no node_modules then: a hook that Node loads first finds packages in zip
- * archives (https://yarnpkg.com/advanced/pnpapi). So the artifact gets the hook and the needed archives, and
- * NODE_OPTIONS loads the hook.
+ * Finds the packages that a program (a function that a command starts) needs if Yarn has installed them with
+ * Plug'n'Play, for package-program.ts. There is no node_modules then: a hook that Node loads first finds
+ * packages in zip archives (https://yarnpkg.com/advanced/pnpapi). So the artifact gets the hook and the
+ * needed archives, and NODE_OPTIONS loads the hook.
  */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -29,7 +29,11 @@ interface Api {
   resolveVirtual(path: string): string | null;
 }
 
-/** Returns the program's needs, or undefined if its packages are not installed this way. */
+/**
+ * Returns the files to add to the artifact, and the shell command that sets NODE_OPTIONS. The result is
+ * undefined if the packages are not installed this way.
+ * @param home the program's directory
+ */
 export function plugAndPlay(home: string): Needs | undefined {
   const root = ancestorsOf(home).find((at) => existsSync(join(at, HOOK)));
   const { dependencies = {}, devDependencies = {} } = manifestOf(home);
@@ -42,6 +46,7 @@ export function plugAndPlay(home: string): Needs | undefined {
   const paths = locations(api, own, (name) => name in dependencies || !(name in devDependencies)).filter(
     (path) => !contains(home, path) && !contains(path, home) && existsSync(path),
   );
+  // Other paths than these are members of the workspace, which are added as sources.
   const isInstalled = (path: string): boolean => /\.zip$|\/node_modules\//.test(path);
   const option = (flag: string, file: string): string =>
     existsSync(join(root, file))

@@ -1,7 +1,8 @@
 /**
- * Finds the Node packages that a program uses from outside its directory, for package-program.ts. They may be
- * hoisted by npm or Yarn, be in the store of pnpm or Bun, or be other members of its workspace. They keep
- * their places and links, so Node finds them on a worker as it does here.
+ * Finds the Node packages that a program (a function that a command starts) uses from outside its directory,
+ * `home`, for package-program.ts. They may be hoisted by npm or Yarn, be in the store of pnpm or Bun, or be
+ * other members of its workspace. They keep their relative paths and links in the artifact, so Node finds
+ * them on a worker as it does here.
  *
  * Development dependencies outside its directory, and the dependencies of the workspace's root, are included
  * only if its code or command names them.
@@ -20,8 +21,9 @@ import type { Filter, Tree } from '../artifact/tree.ts';
 import { commandWords, isRun } from './command-words.ts';
 
 /**
- * Returns the program's needs from outside. The result is undefined if its directory has all that it needs,
- * once its links are replaced by their targets.
+ * Returns the files to add to the artifact, and the shell command that sets the PATH. The result is undefined
+ * if the program's directory has all that it needs, once its links are replaced by their targets.
+ * @param named the imports and strings that were found in the program's code
  */
 export function packagesOutside(
   home: string,
@@ -43,6 +45,8 @@ export function packagesOutside(
   const ofRoot = workspace === undefined ? [] : Object.keys(shared.dependencies ?? {});
   const tools = Object.keys({ ...shared.dependencies, ...shared.devDependencies, ...devDependencies });
   const rules = ignoreRules(home, IGNORE_FILE);
+  // The search begins with the dependencies, the linked packages that are not only for development, and the
+  // tools that the code or the command names.
   const names = [
     ...(looksAbove ? Object.keys({ ...dependencies, ...optionalDependencies }) : []),
     ...linked.filter((name) => name in dependencies || !(name in devDependencies)),
@@ -83,6 +87,7 @@ export function packagesOutside(
   };
 }
 
+/** Follows packages to their dependencies, and collects those outside the program's directory. */
 class PackageSearch {
   /** The directories of the needed packages outside the program's, with links resolved. */
   readonly outside = new Set<string>();

@@ -12,11 +12,13 @@ import { statOf } from '../files/source.ts';
  * command `seed:` of a process `db`.
  */
 const ENTRY = /^([\w.-]+(?:(?::[\w.-]+)+(?=:\s))?)\s*:\s*(.*)$/s;
+/** The words in the names of processes that are run by hand (`isOneOff`). */
 const ONE_OFF_WORDS = new Set(
   'bash collectstatic console createdb createsuperuser dbinit dbmigrate dbseed dbupgrade fixtures init initdb loaddata makemigrations migrate migration migrations postdeploy predeploy rake repl reset resetdb rollback seed seeddb seeds setup shell syncdb test upgrade'.split(
     ' ',
   ),
 );
+/** The words that do not show whether a process is run by hand. */
 const NEUTRAL_WORDS = new Set(
   'all data database db demo dev prod production run schema staging users'.split(' '),
 );

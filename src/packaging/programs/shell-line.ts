@@ -1,7 +1,8 @@
 /**
  * Parses command lines of the shell, such as those of a Procfile or of package.json, into calls: one program
  * with its arguments each. It can also rewrite single calls of a line. Other modules ask this one which
- * programs a line runs, so that quotes, redirects and wrappers mislead none of them.
+ * programs a line runs, so that none of them is misled by quotes, redirects or wrappers. A wrapper is a
+ * program such as `env` that runs its arguments as a command.
  */
 import { basename, join } from 'node:path';
 import { parse, type Command, type SyntaxNode } from 'unbash';
@@ -98,8 +99,9 @@ export function rewritten(
     const words = wordsOf(command);
     const values = words.map(({ value }) => value);
     const script = words[scriptIndex(values)];
-    // The script of `sh -c` is rewritten only if new quotes cannot move an expansion from the outer shell to
-    // the inner one.
+    // The script of `sh -c` gets new quotes when it is rewritten. In double quotes, the outer shell expands
+    // its variables, and with the new quotes the inner one would. So it is rewritten only if it has single
+    // quotes already, or only plain words, $PORT and $HOST.
     if (script !== undefined && (script.text.startsWith("'") || PORTABLE.test(script.value))) {
       const inner = rewritten(script.value, replace);
       return inner === script.value ? text : spliced(text, [script], shellWord(inner));
@@ -158,6 +160,7 @@ export function programIndex(words: readonly string[], wrappers: Wrappers): numb
   let at = 1;
   for (let word = words[at]; word?.startsWith('-') || word?.includes('='); word = words[at])
     at += withValue.includes(word) ? 2 : 1;
+  // `timeout` takes a duration before the command.
   if (name === 'timeout') at++;
   return at < words.length ? at + programIndex(words.slice(at), wrappers) : 0;
 }
@@ -185,6 +188,7 @@ interface Found extends Pick<Call, 'isParallel' | 'isPrecondition'> {
   readonly command: Command;
 }
 
+/** Returns the simple commands in a syntax tree, each with its relation to the next one (see `Call`). */
 function commandsIn(node: SyntaxNode, isParallel: boolean): readonly Found[] {
   if (node.type === 'Command') return [{ command: node, isParallel }];
   const children = childrenOf(node);

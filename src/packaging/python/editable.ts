@@ -27,7 +27,10 @@ const ABSOLUTE_LITERAL = /'(\/[^'\\\n]+)'|"(\/[^"\\\n]+)"/g;
 /** Matches the directories of the system. They are not packaged, because workers have their own. */
 const SYSTEM = /^\/(?:usr|lib|lib64|nix|opt)\//;
 
-/** Returns the needs of a directory's Python environment, or undefined if it has none. */
+/**
+ * Returns the changes that an artifact needs for a directory's Python environment: rewritten files, and
+ * sources from outside. The result is undefined if the directory has no environment.
+ */
 export function pythonNeeds(home: string): Needs | undefined {
   const name = pythonEnvironment(home);
   if (name === undefined) return undefined;
@@ -80,8 +83,9 @@ function relocatedScripts(environment: string): readonly (readonly [file: string
     .filter((file) => FIRST_LINE.exec(headOf(file, 1_024))?.[0].includes('/bin/python') === true)
     .map((file) => {
       const text = readFileSync(file, 'utf8');
-      // The shell's line is a string to Python. An import from `__future__` may follow only one string, and
-      // the script may have a docstring.
+      // The usual header has a line for the shell, which is a string to Python. Only one string may precede
+      // an import from `__future__`, and the script may have a docstring too. So such a script gets a plain
+      // first line.
       const first = text.includes('__future__')
         ? '#!/usr/bin/env python'
         : `#!/bin/sh\n'''exec' "\${0%/*}/python" "$0" "$@"\n' '''`;
@@ -135,8 +139,8 @@ function relocated(file: string, relativeOf: (path: string) => string | undefine
 }
 
 /**
- * Returns the filter for the sources of an editable install. If their directory contains the function, only
- * its modules and packages are wanted.
+ * Returns the filter for the sources of an editable install. Their directory, `target`, may contain the
+ * function's own. Only the Python modules and packages at its top are wanted then.
  */
 function importable(target: string, home: string): Filter {
   return (place, stat, source) => {

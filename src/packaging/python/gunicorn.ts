@@ -1,11 +1,13 @@
 /**
  * Defines the gunicorn command that baton chooses for a WSGI application, and computes its capacity: the
  * number of requests that it serves at once
- * (https://docs.gunicorn.org/en/stable/settings.html#worker-processes).
+ * (https://docs.gunicorn.org/en/stable/settings.html#worker-processes). In this file, workers are gunicorn's
+ * processes, and a document is the set of a function's settings.
  *
- * default-concurrency.ts makes that capacity the function's `concurrency`, which follows GUNICORN_CMD_ARGS
- * and WEB_CONCURRENCY in later deployments. The user's `concurrency` or `target` outranks it. A function that
- * already runs gunicorn without a limit gets only a warning.
+ * default-concurrency.ts makes that capacity the function's `concurrency`, the most requests that one sandbox
+ * gets at once. It follows GUNICORN_CMD_ARGS and WEB_CONCURRENCY in later deployments. If the user sets
+ * `concurrency` or `target`, that applies instead. A function that already runs gunicorn without a limit gets
+ * only a warning.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,6 +56,7 @@ export function gunicornCapacity(
   return Number.isInteger(capacity) && capacity > 0 ? capacity : undefined;
 }
 
+/** Whether the directory's gunicorn.conf.py may set the number or the type of workers. */
 export function configuresWorkers(directory: string | undefined): boolean {
   const file = directory && join(directory, CONFIG_FILE);
   return file !== undefined && existsSync(file) && WORKER_SETTINGS.test(readSourceText(file));

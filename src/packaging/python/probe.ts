@@ -17,6 +17,10 @@ const MAX_OUTPUT_BYTES = 64 * 1_048_576;
 
 export type Interface = 'wsgi' | 'asgi';
 
+/**
+ * The long-lived connections that an application serves. `asyncMode` is the option of Socket.IO that names
+ * its library for concurrency.
+ */
 export interface Sockets {
   readonly protocol: 'Socket.IO' | 'WebSocket';
   readonly asyncMode: string | undefined;
@@ -28,15 +32,18 @@ export interface PythonModule {
    * keeps its dots.
    */
   readonly imports: readonly string[];
-  /** The imports without those whose ImportError the module catches. */
+  /** The imports, except for those whose ImportError the module catches. */
   readonly requiredImports: readonly string[];
   /** The project's files among its imports. */
   readonly ownImports: readonly string[];
   /** The names of its top-level functions. */
   readonly functions: readonly string[];
-  /** The interface of a framework whose class the module names. */
+  /** The interface, WSGI or ASGI, of a web framework whose class the module names. */
   readonly interface: Interface | null;
-  /** A top-level variable or factory with a usual name. */
+  /**
+   * The application object: a top-level variable, or a function that creates it (a factory), with a usual
+   * name.
+   */
   readonly application: {
     readonly name: string;
     readonly isFactory: boolean;

@@ -2,6 +2,9 @@
  * Finds the directories that Python code derives from `__file__`, and rewrites them in the form that
  * JavaScript uses. files/references.ts can then find the files that code of both languages names with the
  * same patterns.
+ *
+ * Each `__file__` is first replaced by a mark, such as §0§, whose number counts the levels above the module.
+ * Expressions such as `dirname(…)` are then folded into the marks.
  */
 
 /**
@@ -10,11 +13,13 @@
 const mark = (levels: number): string => `\u00a7${levels}\u00a7`;
 const MARK = String.raw`\u00a7(\d+)\u00a7`;
 const pattern = (source: string): RegExp => new RegExp(source, 'gm');
+/** Matches a call that leaves a mark's path as it is, such as `Path(…)` or `.resolve()`. */
 const SAME = pattern(
   String.raw`\b(?:\w+\.)*(?:Path|abspath|realpath|normpath|str)\(\s*${MARK}\s*\)|${MARK}\.(?:resolve|absolute)\(\)`,
 );
 const PARENT = pattern(String.raw`\b(?:\w+\.)*dirname\(\s*${MARK}\s*\)|${MARK}\.parent(?:s\[(\d)\]|\b)`);
 const ASSIGNED = pattern(String.raw`^[ \t]*(\w+)(?: *:[\w. ]+)? *= *${MARK}[ \t\r]*(?:#.*)?$`);
+/** Matches a mark to which a literal is appended. The next pattern matches the same in an f-string. */
 const JOINED = pattern(String.raw`${MARK}\s*(?:[/,+]|\.joinpath\()\s*[rf]?(['"])/?`);
 const FORMATTED = pattern(String.raw`f(['"])\{${MARK}\}/`);
 

@@ -1,10 +1,11 @@
 /**
  * Chooses the server for a WSGI application with WebSockets or Socket.IO, for python.ts. With gunicorn's
  * defaults, an open connection would occupy its only thread
- * (https://flask-socketio.readthedocs.io/en/latest/deployment.html). The user's own command, and workers or
- * threads in gunicorn.conf.py, are not changed.
+ * (https://flask-socketio.readthedocs.io/en/latest/deployment.html). No choice is made if the user gives a
+ * start command, or sets workers or threads in gunicorn.conf.py.
  *
- * An ASGI application needs no such choice. But uvicorn alone rejects WebSockets, so a build adds wsproto.
+ * An ASGI application needs no such choice. But uvicorn alone rejects WebSockets, so a build adds the package
+ * wsproto for it.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,9 +17,9 @@ import type { Sockets } from './probe.ts';
 const THREADS = 100;
 
 /**
- * Returns gunicorn's flags, or `eventlet` for that library's own server, since gunicorn has dropped its
- * worker for it. Socket.IO uses the first library that is installed, unless the application names one, and
- * the server must use the same.
+ * Returns gunicorn's flags, or `eventlet` if that library's own server must be used, since gunicorn no longer
+ * has a worker class for eventlet. Socket.IO uses the library that the application names, or else eventlet or
+ * gevent if one is installed. The server must use the same library.
  * @param environment the relative path of the virtual environment, which may be for another platform
  */
 export function socketServer(

@@ -1,7 +1,8 @@
 /**
  * Finds the entry of a Python project among a directory's modules: a WSGI or ASGI application, a script that
- * starts a server, or a Lambda handler. It decides from the facts of probe.ts. Detection uses the result
- * (`Project.python`), and python.ts makes a command of it.
+ * starts a server, or a Lambda handler. It decides from the facts that probe.ts reads from the modules'
+ * syntax trees. The detection of a project's kind uses the result (`Project.python`), and python.ts makes a
+ * command of it.
  */
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -20,6 +21,10 @@ export interface Application {
   readonly file: string;
   /** The name under which Python imports the file. */
   readonly module: string;
+  /**
+   * The name of the variable that has the application, or of the function that creates it if `isFactory` is
+   * true.
+   */
   readonly name: string;
   readonly isFactory: boolean;
   /** Whether it is a plain function, without a framework. */
@@ -38,8 +43,8 @@ export interface PythonSources {
   /** A plain WSGI or ASGI function. It is started only if the directory has no other server. */
   readonly bare: Application | undefined;
   /**
-   * The Lambda handler, whose name has the form FILE.FUNCTION. An application that also has a server, such as
-   * FastAPI with Mangum, has none.
+   * The Lambda handler, whose name has the form FILE.FUNCTION. It is undefined if the project also has an
+   * application to serve, such as FastAPI with Mangum.
    */
   readonly handler: { readonly file: string; readonly name: string } | undefined;
   /** The Lambda handler, even if the directory also has a server. */
@@ -65,6 +70,8 @@ export function pythonSources(directory: string, only?: string): PythonSources {
   const hasDjango = only === undefined && existsSync(join(directory, 'manage.py'));
   const as = (type: 'server' | 'script', file: string | undefined): PythonEntry | undefined =>
     file === undefined ? undefined : { type, file };
+  // The order of preference is: a script that listens on $PORT, an application object, Django, a script that
+  // starts a server in another way, and any other main script.
   const entry =
     as(
       'server',

@@ -1,7 +1,8 @@
 /**
- * Detects WSGI applications, which get the key `bufferBodyMiB` by default (cli/deploy/layers). They read only
- * as much of a request body as its Content-Length announces (PEP 3333), so a chunked body must be buffered
- * for them. Detection starts from the final command, so it also covers Procfiles and images.
+ * Detects WSGI applications, which get the setting `bufferBodyMiB` by default (cli/deploy/layers). They read
+ * only as much of a request body as its Content-Length announces (PEP 3333), so a chunked body must be
+ * buffered for them. Detection starts from the final command, so it also covers Procfiles and images. A
+ * document is the set of a function's settings, and a key is one of them.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -47,8 +48,10 @@ export function wsgiDefaults(
 }
 
 /**
- * Whether a deployed function's `bufferBodyMiB` is the default for its earlier code, so that the new code is
- * judged afresh.
+ * Whether a deployed function's `bufferBodyMiB` seems to be the default that its earlier code got, and not
+ * the user's choice. The new code is then judged afresh.
+ * @param inForce the deployed function's document
+ * @param runtime the runtime of the new code
  */
 export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runtime: string): boolean {
   if (inForce['bufferBodyMiB'] !== BUFFER_BODY_MIB) return false;
@@ -57,7 +60,8 @@ export function hasWsgiDefault(inForce: Readonly<Record<string, unknown>>, runti
 }
 
 /**
- * Follows the scripts that the command names, and their local imports, to the first sign of either interface.
+ * Whether a command starts a WSGI application. It follows the scripts that the command names, and their local
+ * imports, to the first sign of WSGI or of ASGI.
  */
 function isWsgi(command: string, directory: string | undefined): boolean {
   const files = new Set<string>();

@@ -1,7 +1,8 @@
 /**
- * Gives a function's release command and background processes the files of their project, and the directory
- * and the PATH in which they run. package-function.ts calls this after it has selected the files that serve
- * requests.
+ * Gives a function's tasks the files of their project, and the directory and the PATH in which they run.
+ * Tasks are its release command, which runs during a deployment, and its background processes.
+ * package-function.ts calls this after it has selected the files that serve requests. The plan is the list of
+ * those files, and its `taskSetup` has the shell commands that precede each task.
  */
 import { join } from 'node:path';
 import { TASK_DIRECTORY, TASK_SETUP_FILE } from '../../lib/formats.ts';
@@ -14,8 +15,10 @@ import { planProgram } from '../programs/package-program.ts';
 const MIB = 1_048_576;
 
 /**
- * Adds the whole project to the artifact, in a directory of its own. A function needs that if its own files
- * are only a bundle, a site or the output of a build.
+ * Adds the whole project to the artifact, in a directory of its own. A function's tasks need that if its own
+ * files are only a bundle, a site or the output of a build.
+ * @param isInPlace true under `baton dev`, where the tasks run in the project's directory, and no file is
+ * added
  */
 export async function withProject(
   shown: string,
@@ -41,8 +44,8 @@ export async function withProject(
 }
 
 /**
- * Returns the setup file that a worker reads before a command. There is none if the worker's own PATH, at the
- * artifact's root, is enough.
+ * Returns the file with the setup commands, which a worker runs before a task. If there is only one command,
+ * it merely sets the PATH as the worker does by itself, so no file is needed.
  */
 export function setupEntries({ taskSetup = [] }: Pick<Plan, 'taskSetup'>): readonly Entry[] {
   if (taskSetup.length <= 1) return [];

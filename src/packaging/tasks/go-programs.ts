@@ -1,6 +1,7 @@
 /**
- * Finds the programs of a Go module that the line of a release command or a process runs. Workers have no
- * compiler, so steps.ts compiles those programs, and lines.ts replaces `go run` by the compiled file.
+ * Finds the programs of a Go module that the command line of a task runs. A task is a function's release
+ * command, which runs during a deployment, or a background process. Workers have no compiler, so steps.ts
+ * compiles those programs, and lines.ts replaces `go run` by the compiled file.
  */
 import { basename, dirname, join } from 'node:path';
 import { linesOf } from '../files/source.ts';
@@ -23,6 +24,7 @@ export function withGoPrograms(
   const programs: GoProgram[] = [];
   if (!project.has('go.mod') || !project.mayBuild) return { line: written, programs };
   const line = rewritten(written, ([named = '', verb, source = '-', next = '']) => {
+    // `go run` is replaced only if it has no flags, and names one local package or file.
     const isRun =
       named === 'go' &&
       verb === 'run' &&
@@ -38,6 +40,7 @@ export function withGoPrograms(
   return { line, programs };
 }
 
+/** Returns the program of `go run SOURCE`, which is named after its file, or after its directory. */
 function runProgram(source: string): GoProgram {
   const name = basename(basename(source) === 'main.go' ? dirname(source) : source, '.go');
   return { source, file: `bin/${name === '.' ? 'main' : name}` };

@@ -1,7 +1,8 @@
 /**
- * Adds to a project's recipe the steps that only its release command or a background process needs: the
- * installation of their packages, and the compilation of their Go programs. table.ts plans every row through
- * this.
+ * Adds the build steps that only a function's tasks need: the installation of their packages, and the
+ * compilation of their Go programs. Tasks are the release command, which runs during a deployment, and
+ * background processes. table.ts passes each project's recipe, which has the steps for the code that serves
+ * requests, through this file.
  */
 import { goStep } from '../builds/go-step.ts';
 import { stepsForCommand } from '../builds/needed-steps.ts';
@@ -15,8 +16,9 @@ import { withGoPrograms, type GoProgram } from './go-programs.ts';
 import { withScripts } from './lines.ts';
 
 /**
- * Returns a row's recipe with the steps of the commands. A build runs in a work copy, which lacks the
- * packages that are installed in the project. So if one command needs a step, all get those of a fresh clone.
+ * Returns the recipe that `plan` gives, with the steps of the tasks added. A build runs in a copy of the
+ * project, which lacks the packages that are installed in the project itself. So as soon as any command needs
+ * a step, every command gets the steps that it would need in a fresh clone.
  */
 export async function withTaskSteps(
   project: Project,
@@ -31,6 +33,10 @@ export async function withTaskSteps(
   return { ...complete, steps: await addSteps(built, complete.steps) };
 }
 
+/**
+ * Adds the steps of each task to `ofWeb`, the steps of the code that serves requests. Work that is already
+ * planned is not added again.
+ */
 async function addSteps(project: Project, ofWeb: Steps): Promise<Steps> {
   let steps = ofWeb;
   for (const written of Object.values(project.tasks.commands)) {

@@ -1,7 +1,8 @@
 /**
- * Bounds the size of the build cache (cache.ts), and empties it when its disk is full. The least recently
- * used entries go first. Several processes of baton may share the cache, so an entry that a running process
- * has opened is never removed.
+ * Bounds the size of the build cache (cache.ts), and empties it when its disk is full. The cache consists of
+ * entries, which are directories such as the copy in which one project is built. The least recently used
+ * entries are removed first. Several processes of baton may share the cache, so an entry that a running
+ * process has opened is never removed.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, statfsSync, utimesSync, writeFileSync } from 'node:fs';
@@ -19,8 +20,8 @@ const ENTRY = /^.*-[\da-f]{16}$/;
 export const LOCK = 'lock';
 export const STATE = 'state.json';
 /**
- * The directory that marks an entry. Its name ends the searches for a project's root, and its time is that of
- * the entry's last use.
+ * The directory that marks an entry. It is named .git so that a tool which searches upwards for a project's
+ * root stops at the entry. Its modification time is that of the entry's last use.
  */
 const MARKER = '.git';
 /** This directory has an empty file for each process that has opened the entry. */
@@ -28,6 +29,7 @@ const USERS = 'users';
 /** This file has the entry's bytes, which are measured once after each use. */
 const SIZE = 'size';
 
+/** Records that this process has opened an entry, and removes the records of processes that have exited. */
 export function markUsed(entry: string): void {
   for (const name of [MARKER, USERS]) mkdirSync(join(entry, name), { recursive: true });
   for (const { name } of entriesOf(join(entry, USERS)))
@@ -64,8 +66,8 @@ export function trimCache(cache: string, maxBytes: number = limitOf(cache)): voi
 }
 
 /**
- * Removes an entry's content. The state goes first, so that an interrupted removal does not count as an
- * installation.
+ * Removes an entry's content. The state file, which records a complete installation of packages, is removed
+ * first. So the remains of an interrupted removal are not taken for an installation.
  */
 export function emptyEntry(entry: string): void {
   const content = entriesOf(entry).filter(({ name }) => ![LOCK, MARKER, USERS].includes(name));
@@ -104,7 +106,10 @@ export function isRunning(pid: number): boolean {
   }
 }
 
-/** Whether a running process has opened or locked an entry. Release 0.4 writes only the lock. */
+/**
+ * Whether a running process has opened or locked an entry. The lock counts too, because baton 0.4 writes no
+ * file into `USERS`.
+ */
 function isInUse(entry: string): boolean {
   const lock = existsSync(join(entry, LOCK)) ? [headOf(join(entry, LOCK))] : [];
   return [...lock, ...entriesOf(join(entry, USERS)).map(({ name }) => name)].map(Number).some(isRunning);

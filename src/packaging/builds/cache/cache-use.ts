@@ -11,8 +11,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 
 /**
- * The caches that a command may use. With `downloads`, packages are installed again, but tools keep their
- * downloads.
+ * The caches that a command may use: `all` by default, `downloads` with `--build`, and `none` with
+ * `--no-cache`. With `downloads`, packages are installed again, but tools keep their downloads.
  */
 export type CacheUse = 'all' | 'downloads' | 'none';
 
@@ -32,6 +32,7 @@ const DIRECTORIES = [
 
 const current = new AsyncLocalStorage<{ readonly use: CacheUse; readonly renewed: Set<string> }>();
 
+/** Runs a command's work with this use of the caches. */
 export function withCacheUse<T>(use: CacheUse, work: () => T): T {
   return use === 'all' ? work() : current.run({ use, renewed: new Set() }, work);
 }
@@ -39,8 +40,9 @@ export function withCacheUse<T>(use: CacheUse, work: () => T): T {
 export const ignoresCaches = (): boolean => current.getStore()?.use === 'none';
 
 /**
- * Whether a cache entry must be renewed because the command has this use. It is true only once for each
- * entry, so the functions of one project share the new content.
+ * Whether a directory of the build cache must be made anew, because the current command runs with `use`. The
+ * result is true only the first time that a command asks about a directory, so the functions of one project
+ * share the new content.
  */
 export function takeRenewal(entry: string, use: CacheUse): boolean {
   const command = current.getStore();

@@ -2,6 +2,9 @@
  * Defines the entries of the build cache, which is ~/.cache/baton/builds by default. An entry is a directory
  * with a lock and a recorded state. There is one for the work copy of each project and platform, and others
  * for downloaded tools and interpreters, bytecode and facts about files. cache-space.ts bounds their size.
+ *
+ * A work copy is the copy of a project's sources in which a build runs. An installation is the set of
+ * packages that were installed into an entry.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
@@ -17,10 +20,11 @@ import { takeRenewal } from './cache-use.ts';
 
 const LOCK_PATIENCE_MS = 1_800_000;
 
+/** The state that is recorded in an entry. */
 export interface BuildState {
   /**
-   * The id of the boot in which the state was written. It is undefined if release 0.5 or earlier wrote it,
-   * which did not sync installations.
+   * The id of the machine's boot during which the state was written. It is undefined if baton 0.5 or earlier
+   * wrote the state. Those releases did not sync installations to the disk.
    */
   readonly boot?: string;
   /** The digests of the configuration files that the installation has seen (installer-files.ts). */
@@ -28,8 +32,8 @@ export interface BuildState {
   /** The digest of the last complete installation's steps and inputs. */
   readonly installed?: string;
   /**
-   * The digest of the function's variables, if that installation has compiled wheels, which may depend on any
-   * of them.
+   * The digest of the function's environment variables. It is set if the last installation compiled Python
+   * packages, since the result may depend on any of the variables.
    */
   readonly compiledWith?: string | undefined;
   /** Under `baton dev`, the paths that this installation added beside the sources. */
@@ -44,7 +48,11 @@ export function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex');
 }
 
-/** Returns the path of an entry, which need not exist. */
+/**
+ * Returns the path of an entry, which need not exist.
+ * @param directory the project's directory, or a name for an entry that belongs to no project
+ * @param variant a text that distinguishes the entries of one directory, such as the platform
+ */
 export function entryPath(directory: string, variant: string): string {
   const name = basename(directory).replaceAll(/[^\w-]/g, '_');
   return join(cacheDirectory(), `${name}-${digestOf([directory, variant]).slice(0, 16)}`);

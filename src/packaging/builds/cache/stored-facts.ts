@@ -1,6 +1,7 @@
 /**
- * Loads and saves the facts about a project's files (file-facts.ts) and about the parts of its artifact
- * (parts.ts), which speed up its next deployment. They are one file in the build cache. A deployment works
+ * Loads and saves cached results that speed up a project's next deployment, here called facts. They are the
+ * results of reading its files, such as content hashes (file-facts.ts), and the digests of the archives into
+ * which a large artifact is split (parts.ts). They are one file in the build cache. A deployment works
  * without them, so no error here stops it.
  */
 import { readFileSync } from 'node:fs';
@@ -20,6 +21,8 @@ const FACTS = 'facts';
  * Runs `pack` with the project's stored facts, and saves the new ones. An artifact that is a single archive
  * leaves nothing in the cache.
  * @param project an absolute path
+ * @param destination the cluster that gets the artifact. Without one, the artifact is not split, and no facts
+ * are used.
  */
 export async function withStoredFacts(
   project: string,
@@ -36,6 +39,9 @@ export async function withStoredFacts(
   return packaged;
 }
 
+/**
+ * Returns the first line of the file. Its version and checksum let `load` reject outdated or damaged facts.
+ */
 function firstLine(version: string, json: string | Buffer): string {
   return `${version} ${crc32(json)}\n`;
 }
@@ -52,6 +58,7 @@ function load(project: string, version: string): FactList {
   }
 }
 
+/** Saves the facts. If `facts` is undefined, the file stays as it is. */
 function store(project: string, version: string, facts: FactList | undefined): void {
   try {
     // Opening the entry also marks it as used.

@@ -5,6 +5,9 @@
  * A package stays if the server imports or names it, or if another package loads it (used-packages.ts). All
  * stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot tell
  * which ones the server loads.
+ *
+ * A program is a function that a command starts, and the server is its code. `words` are the words of its
+ * commands, and `homes` the directories in which these run. A member is a package of the project's workspace.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -35,12 +38,14 @@ import { withDependencies } from './native-packages.ts';
 import { installedPackages, productionPackages } from './production-packages.ts';
 import type { WorkCopy } from '../step.ts';
 
+/** Matches the caches of build tools, which are left out after a build. */
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
 const TYPESCRIPT = /\.[cm]?tsx?$/;
 /** The packages that compile the sources of pages, whose imports, styles and plugins may need any package. */
 const COMPILERS = new Set(['vite', 'webpack', '@rspack/core', '@parcel/core', 'browserify', 'rollup']);
-/** The packages that do so only if the server's own code imports them. */
+/** The packages that count as such compilers only if the server's own code imports them. */
 const IMPORTED_COMPILERS = new Set(['next', 'esbuild']);
+/** Matches the libraries that load all modules of a directory, such as migrations. */
 const LOADS_DIRECTORY = /autoload|^(?:knex|typeorm|umzug|kysely|@mikro-orm|awilix|require-(?:dir|all))/;
 /** Matches a call that loads a module by a name that is neither a literal nor evidently a path. */
 const COMPUTED =
@@ -53,6 +58,7 @@ const WHOLE_DIRECTORY =
   /\b(?:static|serveStatic|sirv)\(\s*(?:__dirname|import\.meta\.dirname|process\.cwd\(\)|['"]\.\/?['"])\s*[,)]/;
 /** Matches the directories whose scripts are for browsers. */
 const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
+/** Matches a line of pyproject.toml or a Pipfile that declares development dependencies. */
 const PYTHON_TOOLS =
   /^(?:\[dependency-groups\]|\[dev-packages\]|\[tool\.poetry\.(?:dev-|group\.)|dev-dependencies\s*=)/;
 
@@ -73,7 +79,7 @@ export interface PackageUse {
 
 /**
  * Decides which packages of a directory are left out.
- * @param copy the work copy, if a build has installed the packages in `directory`
+ * @param copy the build's copy of the project, if a build has installed the packages in `directory`
  */
 export function developmentFiles(
   directory: string,
@@ -103,7 +109,8 @@ export function developmentFiles(
   const mayCompile = tools.length > 0 && (copy === undefined || !manifestOf(directory).scripts?.['build']);
   const loader = inUse.loaderOfAny ?? (mayCompile ? compilerOf(inUse.directories, code, words) : undefined);
   if (loader !== undefined) return keepAll(`baton cannot tell which packages ${loader} loads`);
-  // Without a build, no package manager was asked. A package that no tool needs is then for production.
+  // Without a build, no package manager has listed the packages for production. Every package that no tool
+  // depends on then counts as one.
   const ofTools = copy === undefined ? withDependencies(tools) : undefined;
   const production = copy
     ? productionPackages(copy)
@@ -111,8 +118,8 @@ export function developmentFiles(
         ...members,
         ...installedPackages(directory).filter((path) => ofTools?.has(realpathSync(path)) !== true),
       ];
-  // The dependencies of these are followed too, because the package manager knows neither the variants for
-  // the workers, nor the packages that the build has added.
+  // The dependencies of these packages are followed too. The package manager's list lacks the packages that
+  // baton added for the workers' platform, and those that the build added.
   inUse.addInstalled([...production, ...homes]);
   const needed = new Set([...inUse.directories].flatMap(ancestorsOf));
   const isLeftOut = (path: string): boolean => {
@@ -180,6 +187,7 @@ function toolsOf(home: string): readonly string[] {
   return Object.keys(manifestOf(home).devDependencies ?? {});
 }
 
+/** Returns the name of a used package that compiles pages at run time, and so may load any package. */
 function compilerOf(
   used: ReadonlySet<string>,
   code: readonly string[],
@@ -256,6 +264,10 @@ function isAlias(name: string, importer: string): boolean {
   return findPackage(packageNameIn(name) ?? name, dirname(importer)) === undefined;
 }
 
+/**
+ * Whether a file may load or serve packages that it does not name. A script that is too large to scan counts
+ * as one.
+ */
 function mayLoadAny(file: string): boolean {
   if (isScript(file) && (statOf(file)?.size ?? 0) > MAX_SCANNED_BYTES) return true;
   return factOf('loads any package', file, () => {

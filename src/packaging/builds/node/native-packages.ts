@@ -1,7 +1,8 @@
 /**
- * Handles Node packages with machine code, for workers that differ from this machine. It judges whether
- * installed packages fit the workers, and has the build step that adds the variants for their platform. It
- * also follows the declared dependencies of installed packages.
+ * Handles Node packages with machine code, for workers that differ from this machine. Such code is in an
+ * addon, which is a `.node` file, or in a variant, which is an optional dependency for one platform. This
+ * file judges whether installed packages fit the workers, and has the build step that adds the variants for
+ * their platform. It also follows the declared dependencies of installed packages.
  */
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -87,6 +88,10 @@ function addonsOf(path: string): readonly string[] {
   );
 }
 
+/**
+ * Runs the step of `foreignPackagesStep`. npm installs the missing variants into a temporary directory, from
+ * which they are copied to where their owners find them.
+ */
 export async function addForeignPackages({ platform }: ForeignPackagesStep, copy: WorkCopy): Promise<void> {
   // Development dependencies get their variants too, since a command may run one, such as tsx.
   const wanted = [copy.directory, ...installedPackages(copy.root)].flatMap((owner) =>

@@ -30,10 +30,11 @@ const LOCK_ENTRIES: Readonly<Record<string, RegExp>> = {
 };
 
 /**
- * Whether the code imports a dependency that is not installed. Others may be missing on purpose, as in the
- * standalone output of Next.js.
+ * Whether the code imports a dependency that is not installed. A dependency that the code does not import may
+ * be missing on purpose, as in the standalone output of Next.js.
  */
 export function lacksImportedPackage(directory: string): boolean {
+  // Yarn's Plug'n'Play installs no node_modules, so nothing can be looked up there.
   if (existsSync(join(workspaceOf(directory) ?? directory, '.pnp.cjs'))) return false;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
   const missing = Object.keys(dependencies).filter(
@@ -56,6 +57,7 @@ export async function packagesMismatch(project: Project): Promise<string | undef
   const unpinned = (await lockMismatch(directory, installed)) ?? rangeMismatch(directory);
   if (unpinned !== undefined) return unpinned;
   const native = installed.filter(isNative);
+  // The surroundings describe the workers. They are only fetched if a package has machine code.
   const surroundings = native.length === 0 ? undefined : await project.surroundingsIfUniform();
   if (surroundings === undefined) return undefined;
   const { platform, node } = surroundings.workers;
@@ -64,6 +66,7 @@ export async function packagesMismatch(project: Project): Promise<string | undef
   return foreign && `${manifestOf(foreign).name ?? basename(foreign)} was not installed for ${target}`;
 }
 
+/** Returns a reason if an installed package has another version than the lock file gives it. */
 async function lockMismatch(directory: string, installed: readonly string[]): Promise<string | undefined> {
   const root = workspaceOf(directory) ?? directory;
   const { lock = '' } = await managerOf(root);

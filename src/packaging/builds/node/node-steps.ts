@@ -20,10 +20,11 @@ import { managerOf, NODE_LOCKS } from './package-manager.ts';
 import { commandStep, commandText, type RunOptions, type Step, type Steps } from '../step.ts';
 
 /**
- * The scripts that may compile a project which has no build script. An installation runs them, but is not
- * repeated when a source changes.
+ * The install scripts that may compile a project which has no build script. They then also run as its build,
+ * because an installation is not repeated when only a source changes.
  */
 const HOOKS = ['postinstall', 'prepare'];
+/** Matches an install script that only runs one well-known tool, and so does not compile the project. */
 const NO_BUILD =
   /^(?:npx )?(?:husky|simple-git-hooks|lefthook|only-allow|patch-package|prisma generate)\b[^&;]*$/;
 const LIFE_CYCLE = ['preinstall', 'install', ...HOOKS];
@@ -53,7 +54,7 @@ const PNPM_ENV = { npm_config_side_effects_cache: 'false', pnpm_config_side_effe
 export interface NodeBuild extends Pick<RunOptions, 'env'> {
   /** The command for a project without a build script. */
   readonly usual?: string | undefined;
-  /** All that the started module imports, if that is known. */
+  /** The imports of the started module that are not installed, if they are known. */
   readonly imports?: readonly string[] | undefined;
   /** Whether the result is static files, so that the workers' Node does not matter. */
   readonly isStatic?: boolean;
@@ -159,8 +160,9 @@ function localPackages(directory: string): readonly string[] {
 }
 
 /**
- * Finds how an installation depends on the project's own packages. `copied` has the files that become part of
- * it, and `hooked` the packages whose install scripts may read any source.
+ * Finds how an installation depends on the project's own packages. `copied` has the files that the
+ * installation copies or compiles, so that a change of one requires a new installation. `hooked` has the
+ * packages whose install scripts may read any source.
  */
 function ownPackages(
   root: string,
@@ -184,11 +186,13 @@ function ownPackages(
   };
 }
 
+/** Whether a package has one of these scripts, with a command that may read the project's sources. */
 function readsSources(directory: string, names: readonly string[]): boolean {
   const { scripts = {} } = manifestOf(directory);
   return names.some((name) => Boolean(scripts[name]) && !NO_BUILD.test(scripts[name] ?? ''));
 }
 
+/** Returns the steps that run a package's install scripts again, for a build that reuses the installation. */
 function hookSteps(directory: string, root: string, program: string): readonly Step[] {
   const { scripts = {} } = manifestOf(directory);
   // Running the script `install` also runs those before and after it.
@@ -200,8 +204,9 @@ function hookSteps(directory: string, root: string, program: string): readonly S
 }
 
 /**
- * Returns the output of earlier builds, which a fresh clone lacks, and which is not copied. Few builds remove
- * it first, so the output of a deleted source would stay.
+ * Returns the directories with output of the user's earlier builds, which a fresh clone lacks. They are left
+ * out of the copy in which baton builds. Few builds remove their output first, so that of a deleted source
+ * would stay.
  */
 function earlierOutput(directory: string): readonly string[] {
   const { scripts = {} } = manifestOf(directory);

@@ -10,20 +10,22 @@ import { manifestOf } from '../../node/installed-packages.ts';
 import { headTextOf, statOf } from '../../files/source.ts';
 import type { ProductionQuery, Tool } from '../step.ts';
 
+/** The description of one package manager other than npm. */
 interface Row {
   readonly program: string;
   /** The package that has the program. */
   readonly package: string;
-  /**
-   * `usual` is the version that is installed if the project needs no other. `own` is the range that this
-   * machine may have instead.
-   */
+  /** The version that baton installs if the project needs no other. */
   readonly usual: string;
+  /**
+   * The range of versions in which this machine's own program is used instead, if the project needs no other.
+   */
   readonly own: string;
   readonly locks: readonly string[];
-  /** The arguments that install, with a lock file and without one. */
+  /** The arguments that install if there is a lock file. `unlocked` has those for a project without one. */
   readonly locked: readonly string[];
   readonly unlocked: readonly string[];
+  /** The command that finds out which packages are for production (production-packages.ts). */
   readonly production: ProductionQuery;
   /** Returns the versions that write a lock file with this beginning. */
   readonly versionsOf?: (head: string) => string | undefined;
@@ -51,8 +53,9 @@ const YARN_VERSIONS: Readonly<Record<string, string>> = {
 };
 const PNPM_VERSIONS: Readonly<Record<string, string>> = { 5: '7', 6: '8' };
 /**
- * Matches a lock file of pnpm 11 or later, whose format has the same number as before. But a document that
- * pins pnpm itself may come first, and a patch has only its hash, without a path.
+ * Matches a lock file of pnpm 11 or later. Its format has the same number as before, so it is recognized by
+ * two other signs: a YAML document that pins pnpm itself comes first, or a patch has only its hash, without a
+ * path.
  */
 const SINCE_PNPM_11 = /^---|\npatchedDependencies:\r?\n +\S.*: +['"]?[\da-z]+['"]?\r?\n/;
 /**
@@ -82,6 +85,7 @@ const PNPM: Row = {
   versionsOf: (head) =>
     SINCE_PNPM_11.test(head) ? '>=11' : PNPM_VERSIONS[/^lockfileVersion: ['"]?(\d+)/m.exec(head)?.[1] ?? ''],
 };
+/** Yarn 2 and later, which is also called Berry. */
 const BERRY: Row = {
   program: 'yarn',
   package: '@yarnpkg/cli-dist',
@@ -121,6 +125,7 @@ export const NODE_LOCKS: readonly string[] = [
   ...new Set([NPM, ...Object.values(ROWS)].flatMap(({ locks }) => locks)),
 ];
 
+/** Returns the package manager of the project or workspace at `root`. The default is npm. */
 export async function managerOf(root: string): Promise<Manager> {
   const packageJsonParser = (): object => manifestOf(root);
   const detected = ROWS[(await detect({ cwd: root, stopDir: root, packageJsonParser }))?.agent ?? ''];
@@ -137,7 +142,8 @@ export async function managerOf(root: string): Promise<Manager> {
   const row = program === 'yarn' && isModernYarn(undefined, head) ? BERRY : detected;
   const declared = declaredVersions(root, program);
   const ofLock = row.versionsOf?.(head);
-  // A wide range, such as >=10, also allows versions that would reject the lock file.
+  // The range that package.json declares may be wide, such as >=10, and allow versions that would reject the
+  // lock file. So the versions that fit the lock file are preferred if that range includes them.
   const fitting = ofLock ?? row.usual;
   const version = declared === undefined || semver.subset(fitting, declared) ? fitting : declared;
   const own = version === declared ? declared : (ofLock ?? declared ?? row.own);

@@ -1,9 +1,10 @@
 /**
  * Asks a Node project's package manager which of the installed packages are for production. A build needs the
  * development dependencies too, so development-packages.ts uses the answer to leave them out afterwards. The
- * answer is stored in the work copy, and lasts as long as the installation.
+ * answer is stored with the copy of the project in which the build runs, until packages are installed again.
  *
- * npm and pnpm list those packages. Yarn and Bun first install them alone.
+ * npm and pnpm have a command that lists those packages. Yarn and Bun are asked by a trial installation of
+ * only those packages, before the real one.
  */
 import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -83,7 +84,8 @@ async function listedBy(
   let output = '';
   const isDone = await succeeds(copy.run(command, { ...options, onOutput: (text) => (output += text) }));
   const paths = output.split('\n').filter((line) => line.startsWith('/') && existsSync(line));
-  // npm masks the parts of a path that look like a token.
+  // npm replaces the parts of a path that look like a token by ***. If no usable path is left then, the
+  // answer is unknown.
   return (isDone && !output.includes('***')) || paths.length > 0
     ? new Set(paths.map((path) => identityOf(realpathSync(path))))
     : undefined;

@@ -1,10 +1,11 @@
 /**
- * Collects the Node packages that stay in a program's artifact, for development-packages.ts. It follows the
- * packages that the program uses to all that they load: their dependencies, their undeclared imports, and the
- * packages that their configuration names.
+ * Collects the Node packages that stay in the artifact of a program (a function that a command starts), for
+ * development-packages.ts. It follows the packages that the program uses to all that they load: their
+ * dependencies, their undeclared imports, and the packages that their configuration names.
  *
- * A build has the package manager's list of packages for production, so only a certain use adds to that.
- * Without a build, nobody has tried the program with that list, so a possible use is enough.
+ * After a build, the package manager has listed the packages for production, and a further package stays only
+ * if it is certainly loaded. Without a build, the program has only been run with all its packages, so a
+ * package stays if it may be loaded.
  */
 import { basename, join } from 'node:path';
 import { entriesOf } from '../../files/own-files.ts';
@@ -28,6 +29,7 @@ const PLUGIN = /^@?(\w+)[-/](?:plugin|preset|loader|renderer|generator|adapter|d
  */
 const SERVES_ITS_BUILD = 'next';
 
+/** The facts about the program's project. */
 export interface Project {
   readonly isBuilt: boolean;
   /** The directories in which its commands run. */
@@ -46,13 +48,19 @@ export class UsedPackages {
   readonly #project: Project;
   readonly #patches: readonly string[];
   /**
-   * The first words of the names of tools that read their configuration, and the names of files that they
-   * mention.
+   * The names by which configuration files are recognized as read. They are the short names of the used
+   * packages (`toolOf`), and the names of the files that those packages mention.
    */
   readonly #configured = new Set<string>();
-  /** The beginnings of the names that the used packages compute. */
+  /**
+   * The fixed beginnings of package names that the used packages compute at run time, as in
+   * `require('prefix-' + name)`.
+   */
   readonly #prefixes = new Set<string>();
-  /** The dependencies of Next.js, which wait until the used packages are known. */
+  /**
+   * The dependencies of Next.js. They stay, but do not count as used, so `addInstalled` adds them after the
+   * used packages are known.
+   */
   readonly #unused: string[] = [];
 
   constructor(project: Project) {
@@ -82,6 +90,10 @@ export class UsedPackages {
     this.#add([...directories, ...this.#unused], false);
   }
 
+  /**
+   * Adds packages with all that they load. `isUsed` is true if the program uses them, and false if they are
+   * only installed for production.
+   */
   #add(directories: readonly string[], isUsed: boolean): void {
     const queue = [...directories];
     for (const path of queue) {
@@ -98,6 +110,7 @@ export class UsedPackages {
     }
   }
 
+  /** Returns the names of the packages that a package loads, found by reading its code. */
   #undeclared(path: string, name: string, isUsed: boolean): readonly string[] {
     const { isBuilt, tools } = this.#project;
     if (isBuilt) return isUsed && tools.length > 0 ? certainImports(path) : [];
@@ -108,6 +121,7 @@ export class UsedPackages {
     return packages;
   }
 
+  /** Returns the packages that the configuration of the used packages names, and their plugins. */
   #fromConfiguration(): readonly string[] {
     const { isBuilt, homes, tools, usedBy } = this.#project;
     const isRead = (name: string): boolean => {

@@ -11,6 +11,7 @@ import { GUNICORN } from '../../python/gunicorn.ts';
 import { scriptSource } from '../../python/scripts.ts';
 import type { CollectStaticStep, Step, Steps, WorkCopy } from '../step.ts';
 
+/** The name of the WSGI module that collect_static.py may write. */
 const SERVER = 'baton_wsgi';
 /**
  * The file in which Django lists the hashed names of static files
@@ -52,9 +53,9 @@ export function collectStaticStep(secrets: readonly string[]): Step {
 }
 
 /**
- * Runs the step. A project may commit its collected files, and not the output of the bundler that they came
- * from. collectstatic then writes a manifest without them, and each page that names one fails. So the earlier
- * entries whose files exist are restored in the manifest.
+ * Runs the step. A project may commit its collected files, but not the bundler's output that they came from.
+ * collectstatic then finds no sources for them, and writes a manifest without them, so each page that names
+ * one fails. Therefore the entries of the earlier manifest are restored if their files exist.
  */
 export async function collectStatic(step: CollectStaticStep, copy: WorkCopy): Promise<void> {
   const files = ownFiles(copy.directory).files.filter((file) => basename(file) === MANIFEST);

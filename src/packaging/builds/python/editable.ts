@@ -3,6 +3,9 @@
  * editable installation, of which only the parts that work on any machine are taken: the metadata, the
  * scripts, and the paths of the modules. If the backend fails, the metadata and the scripts are written from
  * pyproject.toml.
+ *
+ * An editable installation refers to the modules in the project's directory instead of copying them. The
+ * backend runs in the work copy, the copy of the project in which baton builds.
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative } from 'node:path';
@@ -34,7 +37,12 @@ const LOCAL_FILES = /^(?:RECORD|WHEEL|INSTALLER|REQUESTED|direct_url\.json|uv_\w
  * compile the project when it is imported.
  */
 const OF_SETUPTOOLS = /^__editable__/;
+/** Matches the files that a backend leaves in the project, and that are not needed at run time. */
 const BY_PRODUCT = /\.egg-info\/|^(?:build|target)\/|\.pyc$/;
+/**
+ * A path with the depth of the environment's site-packages, from which relative paths to the modules are
+ * computed.
+ */
 const PLACE_OF_SITE = '.venv/lib/python/site-packages';
 
 export interface Editable {
@@ -60,6 +68,8 @@ export async function buildEditable(editable: Editable, result: string): Promise
     causeOf,
   );
   const isForeign = step.target.platform !== OWN_PLATFORM;
+  // Files that the backend has written into the project become part of the result. By-products do not, nor do
+  // libraries that were compiled for another platform than the workers'. Those are removed if they are new.
   for (const [file, version] of versionsIn(copy.directory)) {
     if (before.get(file) === version) continue;
     const path = relative(copy.directory, file);
@@ -102,8 +112,9 @@ function removeWithEmptyParents(path: string, root: string): void {
 }
 
 /**
- * Runs some work with Git's history, which a work copy lacks. For the backend, the copy gets a clone that
- * shares the objects, and in which no file counts as changed.
+ * Runs some work while the work copy has Git's history, from which a backend may take the version. The copy
+ * has no .git otherwise. It gets a clone that shares the repository's objects, and in which no file counts as
+ * changed.
  */
 async function withHistory({ copy, repository }: Editable, work: () => Promise<void>): Promise<void> {
   if (repository === undefined) return work();
@@ -121,6 +132,10 @@ async function withHistory({ copy, repository }: Editable, work: () => Promise<v
   }
 }
 
+/**
+ * Copies the metadata, the paths of the modules and the scripts from the editable installation into the
+ * result.
+ */
 function keepPortableParts(installed: string, result: string, directory: string): void {
   const site = join(result, PARTS.site);
   const paths: string[] = [];

@@ -10,6 +10,10 @@ import { headOf } from '../../files/source.ts';
 import { binaryOf } from '../../finish/binary.ts';
 import { scriptSource } from '../../python/scripts.ts';
 
+/**
+ * Matches the files in an environment's `bin` that belong to this machine: activation scripts and links to
+ * its interpreter.
+ */
 const OF_MACHINE = /^(?:(?:de)?activate(?:\.\w+|_this\.py)?|pydoc\.bat|python[\d.]*|\u{1D70B}thon)$/iu;
 /**
  * Matches the first line of a Python script. pip writes the second form if the interpreter's path is long.
@@ -21,8 +25,9 @@ export function siteOf(directory: string, version: string): string {
 }
 
 /**
- * Turns a directory's `.venv` into such an environment. `isUsual` is true if the version is that of the
- * workers' `python3`, and `isIsolated` if the packages of the machine are not to be seen.
+ * Turns a directory's `.venv` into the machine-independent form that the header describes. `isUsual` is true
+ * if the version is that of the workers' `python3`. `isIsolated` is true if the environment must not see the
+ * packages that are installed on the machine itself.
  */
 export function writeEnvironment(
   directory: string,
@@ -43,7 +48,8 @@ export function writeEnvironment(
   wrapEmbeddingPrograms(bin, version);
   // The sources of translations are a quarter of Django's files. Only their compiled forms are read.
   for (const file of ownFiles(site).files) if (/\/LC_MESSAGES\/[^/]+\.po$/.test(file)) rmSync(file);
-  // A version manager's shim fails for a version that is not selected, and may come first on the PATH.
+  // The launcher searches the PATH for any version but the usual one, and skips the shims of version managers
+  // such as pyenv. A shim fails for a version that is not selected, and may come first on the PATH.
   const search = `IFS=:; for at in $PATH; do [ "\${at##*/}" != shims ] && [ -x "$at/$python" ] && python=$at/$python && break; done`;
   const launcher = `#!/bin/sh
 here=$(cd "\${0%/*}/.." && pwd)

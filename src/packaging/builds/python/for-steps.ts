@@ -1,8 +1,8 @@
 /**
- * Gives build steps Python packages that work on this machine. The steps run here, but the work copy's
- * `.venv` has the packages for the workers. If this machine cannot load those, because of its platform or its
- * version of Python, a second environment takes their place while the steps run. build.ts calls
- * `withOwnPackages`.
+ * Gives build steps Python packages that work on this machine. The steps run here, in a copy of the project
+ * (the work copy), but the `.venv` of that copy has the packages for the workers. If this machine cannot load
+ * those, because of its platform or its version of Python, a second environment takes their place while the
+ * steps run. build.ts calls `withOwnPackages`.
  */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,10 +14,14 @@ import { addOwnPackage } from './own-package.ts';
 import { runStep } from '../run-step.ts';
 import type { Step, Steps, WorkCopy } from '../step.ts';
 
-/** These are the directories in the scratch directory for whichever environment is not in use. */
+/**
+ * The directories to which this machine's environment (`OWN`) and the workers' are moved while they are not
+ * the `.venv`. They are in the work copy's scratch directory, which is not packaged.
+ */
 const OWN = 'own-environment';
 const OF_WORKERS = 'workers-environment';
 
+/** Deletes the environment for this machine, so that it is installed again when it is next needed. */
 export function dropOwnEnvironment({ scratch }: WorkCopy): void {
   rmSync(join(scratch, OWN), { recursive: true, force: true });
 }
@@ -58,6 +62,7 @@ export async function withOwnPackages(
     return work();
   }
   try {
+    // The project's own package is added to this environment too.
     addOwnPackage(copy);
     await work();
   } finally {

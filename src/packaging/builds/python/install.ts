@@ -43,6 +43,7 @@ const MANAGERS = {
   pipenv: installWithPipenv,
 };
 
+/** Installs the project's dependencies into a new `.venv` in the build's copy of the project. */
 export async function installPythonPackages(step: PythonPackagesStep, copy: WorkCopy): Promise<void> {
   const { target, manager, source, hasLocals } = step;
   await rm(join(copy.directory, '.venv'), { recursive: true, force: true });
@@ -50,6 +51,7 @@ export async function installPythonPackages(step: PythonPackagesStep, copy: Work
   writeEnvironment(copy.directory, target.version, step);
 }
 
+/** Adds the servers that start the application, such as gunicorn, unless the environment has them. */
 export async function installPythonServers(
   { target, packages }: PythonServersStep,
   copy: WorkCopy,
@@ -62,8 +64,8 @@ export async function installPythonServers(
 }
 
 /**
- * Installs only the project, into a directory of its own. Its backend runs on this machine, whatever the
- * workers' platform is.
+ * Installs only the project's own package, without its dependencies, into the directory `into`. The package's
+ * build backend runs on this machine, whatever the workers' platform is.
  */
 export async function installEditable(
   { target, manager }: PythonPackagesStep,
@@ -81,6 +83,7 @@ function installWithPip(installer: Installer, source: string): Promise<void> {
   return installer.pip(['-r', source]);
 }
 
+/** Runs pip and uv for one installation. */
 class Installer implements Installation {
   readonly copy: WorkCopy;
   readonly target: PythonTarget;
@@ -105,9 +108,11 @@ class Installer implements Installation {
   }
 
   /**
-   * Creates an installer, after looking for the target's interpreter on this machine.
-   * @param site the directory that gets the packages, as an absolute path or one from the work copy's
-   * directory
+   * Creates an installer, after looking for the target's interpreter on this machine. The probe prints the
+   * interpreter's path, and whether it has pip.
+   * @param hasLocals whether some packages are built from local files
+   * @param site the directory that gets the packages, as an absolute path or one from the function's
+   * directory in the copy
    */
   static async of(
     target: PythonTarget,
@@ -142,8 +147,8 @@ class Installer implements Installation {
         : ['--python', this.python];
     const file = words.includes('-r') ? words[words.indexOf('-r') + 1] : undefined;
     const lines = file === undefined ? [] : includedFiles(resolve(cwd, file)).flatMap(linesOf);
-    // If a file names an index, pip's settings are not passed on. That index outranks them, but would not
-    // outrank uv's variables.
+    // pip's settings are passed to uv as variables, unless a file of requirements names an index. For pip,
+    // that index overrides the settings, but for uv, the variables would override it.
     const hasIndex = lines.some((line) => /^(?:-i|--index-url|--no-index)\b/.test(line));
     const env = hasIndex ? {} : await pipSettingsForUv(this.copy);
     const target = ['--target', resolve(this.copy.directory, this.#site)];

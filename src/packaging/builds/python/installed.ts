@@ -54,6 +54,7 @@ export async function environmentMismatch(
   const root = join(project.directory, environment);
   const settings = linesOf(join(root, 'pyvenv.cfg'));
   const sites = entriesOf(join(root, 'lib')).map(({ name }) => join(root, 'lib', name, 'site-packages'));
+  // An open environment also sees the packages of the machine.
   const isOpen = settings.some((line) => /^include-system-site-packages\s*=\s*true/i.test(line));
   const installed = distributionsIn(isOpen ? [...sites, ...hostSites()] : sites);
   const platform = await project.workersPlatform();
@@ -77,7 +78,7 @@ export async function environmentMismatch(
 
 /**
  * Returns a reason if the environment's copy of the project's own package is outdated, as `uv run` would find
- * too. An environment without that package counts if the project can do without.
+ * too. If the environment lacks that package, there is a reason only if the project needs it installed.
  */
 function ownPackageMismatch(
   project: Project,
@@ -109,14 +110,15 @@ function haveInterpreter({ isRemote, isJailed, workers }: Surroundings, root: st
   const paths = [`${home}/`, ...(program.startsWith(`${root}/`) ? [] : [program])];
   const hasVersion = workers.pythons.some((version) => existsSync(join(root, `lib/python${version}`)));
   if (isRemote === true) return hasVersion && paths.every((path) => OF_DISTRIBUTION.test(path));
-  // A local cluster has the PATH of its user's shell.
+  // A local cluster has the PATH of its user's shell. If its sandboxes are isolated from the machine's files
+  // (`isJailed`), the interpreter must be in one of the places that they get by that PATH.
   const visible = programPlaces(process.env['PATH'] ?? '');
   return isJailed !== true || paths.every((path) => visible.some((place) => path.startsWith(`${place}/`)));
 }
 
 /**
- * Returns the reason why the packages of this machine's `python3` do not count, or undefined if they do. The
- * workers must then have them too.
+ * Returns the reason why the project cannot rely on the packages of this machine's `python3`, or undefined if
+ * it can. Those packages are not put into the artifact, so the workers must have them too.
  */
 export async function hostMismatch(
   project: Project,
@@ -167,8 +169,9 @@ export function foreignDistribution(
 }
 
 /**
- * Returns a reason if an installed version fits none of its pins. A package may have several, each with its
- * marker.
+ * Returns a reason if an installed version fits none of its pins. A package may have several pins, each under
+ * its own condition, such as a version of Python.
+ * @param owner the name of the environment in the reason
  */
 function pinMismatch(
   owner: string,
@@ -186,6 +189,7 @@ function pinMismatch(
   return undefined;
 }
 
+/** Returns the directories in which this machine's `python3` finds packages. */
 function hostSites(): readonly string[] {
   // Python does not run in the project, where a version manager would follow .python-version.
   const { stdout } = spawnSync('python3', ['-c', scriptSource('interpreter.py')], {

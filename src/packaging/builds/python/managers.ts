@@ -2,6 +2,9 @@
  * Has the commands with which uv, Poetry and Pipenv install a project's packages into `.venv`, for
  * install.ts. If this machine can run the workers' Python, a tool usually installs by itself.
  * Otherwise it exports its lock file, and uv installs that for the workers.
+ *
+ * In each `installWith…` function, `source` is the path of the file that lists the packages, such as uv.lock.
+ * The work copy is the copy of the project in which the build runs.
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -76,7 +79,8 @@ export async function installWithUv(installation: Installation, source: string):
 
 export async function installWithPoetry(installation: Installation): Promise<void> {
   const { directory } = installation.copy;
-  // Poetry has no setting for a mirror of the public index, so uv downloads from pip's.
+  // Poetry has no setting for a mirror of the public index. So if pip's settings name a mirror, Poetry only
+  // exports, and uv downloads from that mirror.
   const hasSources = valueAt(readData(directory, 'pyproject.toml'), 'tool', 'poetry', 'source') !== undefined;
   const hasMirror = !hasSources && 'UV_INDEX_URL' in (await pipSettingsForUv(installation.copy));
   const isDirect = installation.python !== undefined && !hasMirror;
@@ -150,7 +154,8 @@ export async function installWithPipenv(installation: Installation, source: stri
 }
 
 /**
- * Adds a Pipfile and the keys of its lock file without which Pipenv fails, although they select no package.
+ * Adds a missing Pipfile, and missing keys of Pipfile.lock. Pipenv fails without them, although they select
+ * no package.
  */
 function completePipenvFiles(directory: string): void {
   if (!existsSync(join(directory, 'Pipfile'))) writeFileSync(join(directory, 'Pipfile'), '');

@@ -16,18 +16,20 @@ import { namesOf, type Requirements } from './requirements.ts';
 import { programsIn } from '../../programs/shell-line.ts';
 
 /**
- * The files that are parsed at once. A fresh clone lacks a module in its first files, so the others need not
- * be parsed.
+ * The number of files that are parsed at once. In a fresh clone, the first files already import a missing
+ * module, so the others need not be parsed.
  */
 const FILES_PER_PROBE = 50;
 
+/** The result of a lookup: the packages that this machine lacks, and whether it lacks one of the modules. */
 type Missing = readonly [packages: readonly string[], lacksModule: boolean];
+/** The imports that are checked: all of them, or only those that are not optional. */
 type Imports = 'imports' | 'requiredImports';
 
 /**
  * Whether this machine has the packages that the project needs. A listed package that is missing does not
  * count if neither the code nor the command names it, such as a test runner.
- * @param line the start command, without a server that has a fallback
+ * @param line the start command. It omits a server for which baton has a substitute.
  * @param counted which imports must be there
  */
 export function runsOnHost(
@@ -44,6 +46,8 @@ export function runsOnHost(
   const missing = missingOnHost(directory, names, requirements.locals, counted);
   if (missing === undefined) return false;
   const { packages, lacksImport } = missing;
+  // An import is missing. If this machine has every listed package, and each is a plain name, then an
+  // installation would not provide the import either, so the project counts as runnable.
   if (lacksImport)
     return packages.length === 0 && listed.every(({ name, path }) => name !== '' && path === undefined);
   const calls = programsIn(line.toLowerCase());

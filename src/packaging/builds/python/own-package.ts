@@ -23,10 +23,13 @@ const RECORD = 'record.json';
 /** Matches the files that static metadata may include. */
 const DESCRIPTIONS = /^(?:readme|licen[cs]e|copying|notice|authors|pyproject\.toml|setup\.cfg)/i;
 
+/** The record of the last build of the package, by which the cached result is judged. */
 interface Recorded {
+  /** The digest of the dependencies' installation and of the files that describe the package. */
   readonly ofManifests: string;
   /** The digest of the sources, or undefined if the result depends only on the manifests. */
   readonly ofSources: string | undefined;
+  /** The error of the build backend, if it has failed. */
   readonly failure: string | undefined;
 }
 
@@ -45,8 +48,8 @@ export function dropOwnPackage({ scratch }: WorkCopy): void {
 }
 
 /**
- * Builds the package unless it is cached, and adds it to the environment. It is added only if the step names
- * the project.
+ * Builds the package unless it is cached, and adds it to the environment. If `step.project` is not set, or
+ * the project is no package, the cached result is deleted instead.
  */
 export async function installOwnPackage({
   step,
@@ -79,14 +82,14 @@ export async function installOwnPackage({
   addOwnPackage(copy);
 }
 
-/** Puts the last result into the environment that is in place. */
+/** Copies the cached result into the directory's current `.venv`. */
 export function addOwnPackage({ scratch, directory }: WorkCopy): void {
   const result = join(scratch, RESULT);
   const names = new Set(distributionsIn([join(result, PARTS.site)]).map(({ name }) => name));
   if (recordIn(result) === undefined) return;
   const sites = sitePackages(join(directory, '.venv'));
-  // The metadata of an earlier version would hide this one: in the environment under `baton dev`, or from
-  // setuptools among the sources.
+  // Metadata of an earlier version would hide the new one, so it is removed. It may be in the environment,
+  // which lasts under `baton dev`, or in an .egg-info directory that setuptools left among the sources.
   const ofSources = ownFiles(directory).directories.filter((path) => path.endsWith('.egg-info'));
   for (const place of new Set([...sites, ...ofSources.map((path) => dirname(path))]))
     for (const { name, path } of distributionsIn([place]))

@@ -19,6 +19,7 @@ import { commandText } from '../step.ts';
 
 const READS_METADATA =
   /\bimportlib[._]metadata\b|\bfrom importlib import [^\n]*\bmetadata\b|\bpkg_resources\b/;
+/** Matches a call such as `version("name")`, and captures the package that it asks about. */
 const QUERY = /(?:version|metadata|distribution)\(\s*['"]?([\w.-]+)/g;
 /** Matches a real setup script. Some applications have a setup.py that prepares their database instead. */
 const IS_SETUP_SCRIPT = /^\s*(?:from|import) (?:setuptools|distutils)\b/m;
@@ -29,11 +30,17 @@ export interface OwnPackage {
   readonly version: string | undefined;
   /** The package's scripts, from their names to `module:function`. */
   readonly scripts: Readonly<Record<string, string>>;
-  /** Whether its metadata may come from any source, and not only from pyproject.toml. */
+  /**
+   * True if the package's metadata may be computed from any file of the project, and not only read from
+   * pyproject.toml.
+   */
   readonly isDynamic: boolean;
 }
 
-/** Returns the project's own package, or undefined unless its tool would install the project itself. */
+/**
+ * Returns the project's own package, or undefined if the project's installer (pip, uv or Poetry) would
+ * install only its dependencies.
+ */
 export function ownPackageOf(directory: string): OwnPackage | undefined {
   const file = manifestIn(directory);
   const declared = (key: string): unknown =>
@@ -85,7 +92,10 @@ export function gainsByInstallation(directory: string, { scripts }: OwnPackage):
   return hasScripts || hasSources || readersOfMetadata(directory).length > 0;
 }
 
-/** Whether a command runs one of its scripts, or its code asks for its own metadata. */
+/**
+ * Whether the project certainly needs its package installed: a command runs one of the package's scripts, or
+ * the code asks for the package's metadata. `gainsByInstallation` is the looser test.
+ */
 export function needsInstallation(
   { directory, tasks, request }: Project,
   { name = '', scripts }: OwnPackage,

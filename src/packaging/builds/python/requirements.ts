@@ -22,7 +22,10 @@ export interface Requirement {
   readonly name: string;
   /** The allowed versions, such as `>=1.2,<2`. If it is empty, any version is allowed. */
   readonly range: string;
-  /** Whether it has a marker, so that it may not apply to the workers. */
+  /**
+   * Whether the requirement has a condition, such as `; sys_platform == "win32"`, so that it may not apply to
+   * the workers.
+   */
   readonly isConditional: boolean;
   /** A local package's path, as it is written. */
   readonly path?: string | undefined;
@@ -32,6 +35,7 @@ export interface Requirements {
   readonly manager: PythonManager;
   /** The file that they come from, as a path from the project's directory. */
   readonly source: string;
+  /** The packages that the project asks for. */
   readonly listed: readonly Requirement[];
   /** The versions of the lock file, or of the files of constraints. */
   readonly pinned: readonly Requirement[];
@@ -57,6 +61,7 @@ export function requirementsOf(directory: string): Requirements | undefined {
     .filter(([name, one]) => name !== 'python' && valueAt(one, 'optional') !== true)
     .map(entryOf);
   const own = [...standard, ...ofPoetry];
+  // The order below is the precedence: uv.lock, requirements.txt, Pipenv's files, and then pyproject.toml.
   const uvLock = uvLockOf(directory);
   if (uvLock !== undefined && standard.length > 0)
     return requirements(directory, 'uv', relative(directory, uvLock), standard, lockedPackages(uvLock));
@@ -185,6 +190,7 @@ export function includedFiles(
   return [...files];
 }
 
+/** Parses a TOML file, or Pipfile.lock as JSON. Returns undefined if the file is missing. */
 export function readData(directory: string, name: string): unknown {
   const file = join(directory, name);
   if (!existsSync(file)) return undefined;
@@ -195,6 +201,7 @@ export function readData(directory: string, name: string): unknown {
   }
 }
 
+/** Returns the value at a path of keys in nested tables, or undefined if there is none. */
 export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);
 }

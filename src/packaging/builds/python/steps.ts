@@ -1,7 +1,7 @@
 /**
- * Plans the installation of a Python project's packages for the workers' interpreter. The rows of the table
- * of kinds (table.ts) call this, directly or through needed-steps.ts. The steps may also add a server such as
- * gunicorn, and collect Django's static files. install.ts carries out the installation.
+ * Plans the installation of a Python project's packages for the workers' interpreter. The code for each kind
+ * of project (table.ts) calls this, directly or through needed-steps.ts. The steps may also add a server such
+ * as gunicorn, and collect Django's static files. install.ts carries out the installation.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -35,7 +35,7 @@ const CONFIGURATION = ['uv.toml', 'poetry.toml'];
 export interface PythonNeeds {
   /** The packages that start the application. They are added unless the project lists them. */
   readonly servers?: readonly string[];
-  /** The command that starts it without a build. */
+  /** The command that starts the application if nothing is installed. */
   readonly line?: string;
 }
 
@@ -64,7 +64,8 @@ export async function pythonSteps(
   try {
     chosen = pythonVersion(shown, directory, workers.pythons);
   } catch (error) {
-    // Optional imports are no reason to refuse a project that runs as it is.
+    // The workers have no fitting Python. If this machine lacks only modules whose import is optional, the
+    // project runs without an installation, so it is not refused.
     if (
       !isBuildAsked &&
       environment === undefined &&
@@ -109,8 +110,8 @@ async function ownPackageSteps(project: Project): Promise<Steps> {
   const own = project.mayBuild ? ownPackageOf(directory) : undefined;
   if (own === undefined || (pythonEnvironment(directory) !== undefined && !project.isBuildAsked))
     return NO_STEPS;
-  // A project in both languages is built only if it must be, because the work copy would lack its Node
-  // packages.
+  // A project that also has a package.json gets this step only if it certainly needs it. With a step, it
+  // would be packaged from the build's copy of the sources, which lacks its Node packages.
   const isWanted = project.has('package.json')
     ? needsInstallation(project, own)
     : project.isBuildAsked || gainsByInstallation(directory, own);
@@ -154,6 +155,7 @@ export async function pythonToolSteps(project: Project): Promise<Steps> {
   );
 }
 
+/** Returns a note that names the packages without a version, if there are any. */
 function unpinnedNotes({ source, listed, pinned }: Requirements): readonly string[] {
   const open = listed.filter(
     ({ name, range }) => name !== '' && range === '' && !pinned.some((one) => one.name === name),
@@ -165,6 +167,10 @@ function unpinnedNotes({ source, listed, pinned }: Requirements): readonly strin
   ];
 }
 
+/**
+ * Returns the step that installs these requirements, with the files that it depends on and the notes for the
+ * user.
+ */
 function installation(
   directory: string,
   requirements: Requirements,

@@ -4,6 +4,10 @@
  * whether the project's tool installs again, so pre-releases need no order.
  */
 
+/**
+ * Matches one comparison, such as `>=1.2`. The groups are the operator, the numbers, a wildcard, and a suffix
+ * such as `rc1`.
+ */
 const CLAUSE = /(===?|!=|~=|[<>]=?|[~^])?\s*v?(\d+(?:\.\d+)*)(\.\*)?([\w.+!-]*)/g;
 
 /**
@@ -28,6 +32,7 @@ function matches(
     (_, i) => (own[i] ?? 0) - (wanted[i] ?? 0),
   );
   const order = differences.find(Boolean) ?? 0;
+  // This tests whether the first `count` numbers of both versions are equal.
   const keeps = (count: number): boolean => !differences.slice(0, count).some(Boolean);
   // A pin without a local part, such as +cpu, allows any.
   const isSameSuffix = [ownSuffix, ownSuffix.replace(/\+.*/, '')].some((one) => plain(one) === plain(suffix));
