@@ -82,6 +82,9 @@ function rangeOf(
   const header = headers.get('range') ?? '';
   const isSameFile = (headers.get('if-range') ?? `"${file.hash}"`) === `"${file.hash}"`;
   if (method !== 'GET' || !header.startsWith('bytes=') || !isSameFile) return undefined;
+  // A suffix that is longer than the file means all of it, but range-parser calls it unsatisfiable.
+  if (Number(/^bytes=-(\d+)$/.exec(header)?.[1]) > file.bytes)
+    return file.bytes === 0 ? undefined : { start: 0, end: file.bytes - 1 };
   const ranges = parseRange(file.bytes, header, { combine: true });
   if (ranges === -1) return 'unsatisfiable';
   return ranges !== -2 && ranges.length === 1 ? ranges[0] : undefined;
