@@ -13,6 +13,7 @@ import { BatonError } from '../../lib/errors.ts';
 import type { Context } from '../context.ts';
 import { printable } from '../terminal/terminal.ts';
 
+/** Records that the user approves these flags for the function `name`. Each flag includes its value. */
 export function approve(name: string, flags: readonly string[]): void {
   for (const file of flags.map((flag) => fileOf(name, flag)))
     try {
@@ -44,6 +45,7 @@ export async function demandApproval(
   }
 }
 
+/** Returns the path of the file whose existence shows that the flag is approved for the function `name`. */
 function fileOf(name: string, flag: string): string {
   const digest = createHash('sha256').update(`${name} ${flag}`).digest('hex');
   return join(dirname(userContextsFile()), 'approved', digest);

@@ -5,6 +5,9 @@
  * stages.ts runs the whole deployment in `cancelable`, and release.ts runs each request that changes the
  * cluster in `whileOpen`. Exiting is not enough while such a request is open, because it may still take
  * effect. So the cluster is asked to cancel it first.
+ *
+ * A function is registered once the cluster has stored its deployment. A release command, such as a
+ * migration, runs in the cluster before that.
  */
 import { constants } from 'node:os';
 import type { ApiClient, CancelDeploymentRequest } from '../../api/client/client.ts';
@@ -19,12 +22,13 @@ import { renderError } from '../terminal/terminal.ts';
  */
 const CANCEL_MS = 7_000;
 
-/** An open request to the cluster, given by the request that would cancel it. */
+/** An open request to the cluster. `request` is the message that would cancel it. */
 interface Sent {
   readonly client: ApiClient;
   readonly request: Omit<CancelDeploymentRequest, 'requestId'>;
 }
 
+/** The state of one command's deployment, which the listener for signals reads. */
 interface Progress {
   /** The names of the functions whose deployment the cluster has registered. */
   readonly registered: Set<string>;
@@ -89,6 +93,7 @@ export async function whileOpen<T>(
   }
 }
 
+/** Records that the cluster has registered a function, so that the error after a signal names it. */
 export function noteRegistered(context: Context, name: string): void {
   progresses.get(context)?.registered.add(name);
 }
@@ -111,6 +116,9 @@ async function cancel({ client, request }: Sent, registered: Set<string>): Promi
   }
 }
 
+/**
+ * Creates the error for an interrupted deployment. `release` is an optional clause about the release command.
+ */
 function canceled(registered: ReadonlySet<string>, release = ''): BatonError {
   const names = [...registered];
   if (names.length === 0) return new BatonError('canceled', `canceled: nothing was deployed${release}`);

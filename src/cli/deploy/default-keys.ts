@@ -1,7 +1,9 @@
 /**
  * Creates the notices for a deployment that adds or drops the key `bufferBodyMiB`. Packaging sets that key by
- * default for a WSGI application, so that chunked request bodies are read in full first. put-functions.ts and
- * put-code.ts print the notices.
+ * default for a WSGI (synchronous Python) application, so that chunked request bodies are read in full first.
+ * put-functions.ts and put-code.ts print the notices.
+ *
+ * A `document` has the keys of a function as the deployment sends them.
  */
 import type { ApiClient, FunctionMessage } from '../../api/client/client.ts';
 import { currentFunction } from '../commands/functions/current.ts';

@@ -12,6 +12,7 @@ import { addCanaryOptions } from '../commands/functions/canary.ts';
 import { addPreviewOptions, type PreviewFlags } from './preview/preview-flags.ts';
 import type { PutFlags } from './put-functions.ts';
 
+/** The parsed flags. The help texts in `addDeployOptions` describe them. */
 export interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, BuildFlags {
   readonly cache?: boolean;
   readonly plan?: boolean;
@@ -20,7 +21,8 @@ export interface DeployFlags extends SettingFlags, PutFlags, PreviewFlags, Build
   readonly image?: string;
   readonly platform?: string;
   /**
-   * This flag is not among the shared ones, because `--port` of `baton dev` is the port of its own listener.
+   * The fixed port on which the deployed program listens. `baton dev` does not share this flag, because its
+   * `--port` is the port on which `baton dev` itself accepts requests.
    */
   readonly port?: number;
 }

@@ -1,7 +1,11 @@
 /**
- * Repeats a deployment whose trial start failed because the program listened on another port than $PORT. The
- * second attempt has a remedy: the key `port` where sandboxes are jailed, or else a module that moves a Node
- * server to $PORT. release.ts registers each deployment through `withObservedPort`.
+ * Repeats a deployment that failed because the program listened on another port than $PORT. The failure comes
+ * from the trial start, in which the leader starts one sandbox before it accepts a revision. release.ts
+ * registers each deployment through `withObservedPort`.
+ *
+ * The second attempt adds a remedy to the document, the function's keys. Where sandboxes are jailed
+ * (isolated, with ports of their own), the remedy is the key `port`. Elsewhere it is a module that moves a
+ * Node server to $PORT.
  */
 import { documentFromWire, type ApiClient, type PutFunctionReply } from '../../api/client/client.ts';
 import { isBatonError } from '../../lib/errors.ts';
@@ -23,6 +27,7 @@ interface Remedy {
   readonly isIn: (document: Document) => boolean;
 }
 
+/** Sends a document with `put`, and once more with a remedy if the program listened on another port. */
 export async function withObservedPort(
   context: Context,
   client: ApiClient,
@@ -39,13 +44,14 @@ export async function withObservedPort(
     if (port === undefined || document['release'] !== undefined) throw error;
     const name = String(document['name']);
     const current = await currentFunction(client, name);
-    // In an image for AWS Lambda, the observed port is that of the emulator.
+    // In an image for AWS Lambda, the observed port is that of Lambda's runtime emulator, and not the
+    // application's.
     if (current === undefined && imageCommand && isLambdaImage({ imageCommand }, String(error.fields['log'])))
       throw error;
     // Only a worker with jails suggests `--port` in its error.
     const remedy = error.message.includes('(--port') ? fixedPort(port) : movedServer(document);
-    // A function that has served without the remedy is only slow, and the observed port may be for its
-    // metrics.
+    // If the deployed function does not have the remedy, it has been listening on $PORT. It is then
+    // presumably just slow to start, and the observed port may be one for its metrics.
     if (remedy === undefined || (current?.spec !== undefined && !remedy.isIn(documentFromWire(current.spec))))
       throw error;
     context.progress(`${name}: warning: it listens only on port ${port}, not on $PORT, so ${remedy.text}`);
@@ -72,6 +78,7 @@ export function movedServer(document: Document): Remedy | undefined {
     LISTEN_ON_PORT.every((word) => commandOf(one).join().includes(word));
   const [program = '', ...args] = commandOf(document);
   const flags = LISTEN_ON_PORT.map(shellQuoted).join(' ');
+  // The command is either Node itself, or a shell script that ends by executing Node.
   const moved =
     program === 'node'
       ? [...LISTEN_ON_PORT, ...args]

@@ -1,7 +1,7 @@
 /**
  * Makes `baton deploy --plan` (plan.ts) refuse the mistakes that a deployment would refuse before it runs any
- * code. A plan has no artifact, so each document gets placeholders for its code. It is then validated here,
- * and by the cluster.
+ * code. A plan has no artifact, so each function's document, the keys that would be sent to the cluster, gets
+ * placeholders for its code. The document is then validated here, and by the cluster.
  */
 import type { ApiClient } from '../../api/client/client.ts';
 import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
@@ -17,6 +17,7 @@ import { planSecrets, type Member } from './preview/preview-secrets.ts';
 /** A function whose document has placeholders for its code. */
 export interface Planned extends Layered, Member {}
 
+/** A digest that is well formed, but names no artifact. */
 const NO_ARTIFACT = '0'.repeat(64);
 
 /**
@@ -34,10 +35,15 @@ export function derivedNotices(document: Document): readonly string[] {
   return [oneInstanceNotice(parseFunctionDocument(document).spec) ?? []].flat();
 }
 
+/**
+ * Returns keys that stand in for those which packaging would set. A document that names an uploaded artifact
+ * needs none.
+ */
 function placeholdersOf({ document, path, imported }: Layered): Document {
   if (path === undefined && document['image'] === undefined) return {};
   const common = { artifact: NO_ARTIFACT, image: undefined, entry: '' };
   if (path === undefined || document['runtime'] === 'image') return { ...common, runtime: 'image' };
+  // A gateway is the JavaScript function that routes the requests of a SAM template or serverless.yml.
   if (imported?.facts.isGateway === true || document['runtime'] === 'javascript')
     return { ...common, runtime: 'javascript', entry: 'index.mjs' };
   // The build may still produce a handler, which may have an interpreter.
@@ -59,7 +65,8 @@ export async function demandAccepted(
   if (previewSecrets === undefined) await demandSecrets(client, functions);
   else await planSecrets(client, functions, { values: previewSecrets, inherited });
   const ordered = await withoutMovedRoutes(client, await inRouteOrder(client, functions));
-  // A preview gets its secrets only with the deployment.
+  // The key `secrets` is left out of the check, because a preview (a temporary copy of a function) gets its
+  // secrets only with the deployment. They were checked above.
   const documents = ordered.map(({ document }) => ({ ...document, secrets: undefined }));
   await client.checkFunctions(documents, { ifGeneration, trial, canary, stepMs });
 }

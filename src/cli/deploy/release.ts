@@ -1,7 +1,8 @@
 /**
- * Sends one function's document to the cluster, for `put` in put-functions.ts. If the function has a release
- * command, such as a migration, the cluster runs that first, and its output is printed here. After the
- * registration, the command waits until the function's background processes run.
+ * Sends one function's document, the set of its keys, to the cluster, which is called registering it. `put`
+ * in put-functions.ts calls this. If the function has a release command, such as a migration, the cluster
+ * runs that first, and its output is printed here. After the registration, the command line waits until the
+ * function's background processes run.
  */
 import { systemClock } from '../../os/clock.ts';
 import {
@@ -37,11 +38,16 @@ type Document = Readonly<Record<string, unknown>>;
 
 /** The state that all attempts of a deployment share, so that its release command runs once. */
 export interface Deployment {
+  /** The id under which the cluster runs the release command. */
   releaseId?: string;
-  /** The id of the run whose output was printed. */
+  /** The id of the run (one execution of the release command) whose output was printed. */
   shown?: string;
 }
 
+/**
+ * Runs the release command, registers the document, and, if `waits` is true, waits for the background
+ * processes.
+ */
 export async function putDocument(
   context: Context,
   client: ApiClient,
@@ -54,7 +60,8 @@ export async function putDocument(
   if (hasRelease) deployment.releaseId ??= await client.newRequestId();
   const options = { ...rest, releaseId: deployment.releaseId, begunAt: context.begunAt };
   const hasProcesses = waits && document['processes'] !== undefined;
-  // If the deployment changes nothing, this saves a round trip after it.
+  // The state of the processes is read in parallel. If the deployment changes nothing, that state is still
+  // current, which saves a round trip after it.
   const read = hasProcesses
     ? currentFunction(client, String(document['name'])).catch(() => undefined)
     : undefined;
@@ -90,6 +97,7 @@ export async function putDocument(
   return reply;
 }
 
+/** Sends the document in a request that Ctrl-C can cancel (cancellation.ts). */
 async function register(
   context: Context,
   client: ApiClient,
@@ -138,8 +146,8 @@ async function release(
     context.progress(`${name}: stopping the release command; Ctrl-C again leaves it`);
     stopped = client.call('stopRun', { id: run.id, force: false }).catch(() => undefined);
   });
-  // The request is repeated while the command runs, because replicas would delete the artifact after an hour
-  // without a use.
+  // The request that started the release command is repeated while the command runs. No revision uses the
+  // artifact yet, so replicas would otherwise delete it after an hour.
   const keeping = setInterval(() => void start().catch(() => undefined), limits.unusedArtifactMs / 6);
   try {
     await whileOpen(context, 'release', () => readToEnd(client, run, (reply) => show(context, run, reply)));
@@ -157,6 +165,7 @@ async function release(
   context.terminal.ticker?.show(`${name}: starting`);
 }
 
+/** Prints a piece of the release command's output. A line that reports discarded files becomes a warning. */
 function show(context: Context, { id, function: name }: Run, { output, skipped }: ReadRunReply): void {
   if (skipped > 0) context.progress(`  … ${counted(skipped, 'line')} more in baton logs --sandbox ${id}`);
   const lines = output.map(({ data }) =>

@@ -92,8 +92,9 @@ async function printOutcome(
 }
 
 /**
- * Returns hints about the variables of `.env` files that are not set. Their names are part of a hint's key,
- * so a new variable makes it a new hint. The file may be production's, so it is not proposed for a preview.
+ * Returns hints about the variables of `.env` files that are not set. A hint is identified by its key, which
+ * includes the variables' names, so a new variable makes it a new hint. The file may have production's
+ * values, so it is not proposed for a preview, a temporary copy beside production.
  */
 function variableHints(untaken: ReturnType<typeof untakenVariables>, isPreview: boolean): Hints {
   return Object.fromEntries(
@@ -105,7 +106,8 @@ function variableHints(untaken: ReturnType<typeof untakenVariables>, isPreview: 
 }
 
 /**
- * Updates an answer with the end of its canary. After a cancellation, `traffic` stays that of the deployment.
+ * Updates a function's outcome with the final state of its canary. After a cancellation, `traffic` stays as
+ * the deployment set it.
  */
 function withEnded(answer: Answer, canary: Answer['canary']): Answer {
   if (canary === undefined || canary.state === 'canceled') return { ...answer, canary };
@@ -116,6 +118,7 @@ function withEnded(answer: Answer, canary: Answer['canary']): Answer {
   };
 }
 
+/** Prints the notices and warnings about one deployed function. */
 function tell(
   context: Context,
   reply: PutFunctionReply,
@@ -182,7 +185,8 @@ function answerOf({ reply, described }: Deployed): Answer {
 }
 
 function textOf(reply: PutFunctionReply, { urls, tagUrls, hostUrls }: Answer, hasWeb: boolean): string {
-  // The tag is the end of its URL by path, and of the first label of its host name.
+  // A tag is an alias of a revision. Its URL ends in `/NAME--TAG`, and its host name starts with
+  // `NAME--TAG.`.
   const tagHostUrl = tagUrls[0] && reply.hostUrl?.replace(`//${reply.name}.`, `//${basename(tagUrls[0])}.`);
   const where =
     urls.length === 0

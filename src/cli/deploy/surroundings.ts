@@ -17,6 +17,7 @@ import { storedOf } from './layers/stored.ts';
 import { keysAtDeployment, listedSecrets } from './project/required-secrets.ts';
 import type { Change } from './project/settings.ts';
 
+/** The keys of a function. */
 type Document = Described['document'];
 
 interface Worker {
@@ -47,6 +48,7 @@ export function clusterSurroundings(
   changes?: readonly Change[],
   preview?: string,
 ): Promise<Surroundings> {
+  // This call only validates `--platform`.
   platformOf(platform);
   return context.withClient(async (client) => {
     const name = String(described.name);
@@ -113,6 +115,7 @@ export function mixedPlatforms(workers: readonly Worker[]): BatonError | undefin
   );
 }
 
+/** Returns the workers that are not dead, and whose labels match the function's `selector`. */
 function selectedBy(document: Document, workers: readonly Worker[]): readonly Worker[] {
   const selector = Object.entries((document['selector'] ?? {}) as Readonly<Record<string, string>>);
   return workers.filter(

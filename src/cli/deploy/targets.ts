@@ -1,7 +1,7 @@
 /**
- * Finds the functions that `baton deploy` is about: an image, the code at a path, a project file or a Lambda
- * project. This is the first stage of a deployment (stages.ts) and of a plan (plan.ts). Previews have their
- * own (deploy-preview.ts).
+ * Finds the functions that `baton deploy` is about: an image, the code at a path, a project file (baton.yaml)
+ * or a Lambda project (a SAM template or serverless.yml). This is the first stage of a deployment (stages.ts)
+ * and of a plan (plan.ts). For `--preview`, deploy-preview.ts does this instead.
  */
 import { dirname, resolve } from 'node:path';
 import { functionName } from '../../lib/ids.ts';
@@ -25,6 +25,7 @@ import type { DeployFlags } from './flags.ts';
 import { isBatonError } from '../../lib/errors.ts';
 import { documentsTarget, putFunctions, type Target } from './put-functions.ts';
 
+/** The functions of a project file. `imported` is set if the file is that of a Lambda project. */
 interface ProjectFunctions {
   readonly file: string;
   readonly functions: readonly Described[];
@@ -103,8 +104,8 @@ export function projectTarget(
 }
 
 /**
- * Describes a function without a project file. Its document has only the keys that choose its code, because
- * the others depend on the stored function.
+ * Describes a function without a project file. Its document, the set of its keys, has only those that choose
+ * its code so far. The others depend on the deployed function, which is read later.
  */
 function single(name: string, path: string | undefined, overrides: Overrides): Described {
   const { changes, buildKeys = {} } = overrides;
@@ -113,6 +114,7 @@ function single(name: string, path: string | undefined, overrides: Overrides): D
   return { document, layers: { flags: changes, identity }, path, base: undefined, where: '', buildKeys };
 }
 
+/** Refuses a path, and the flags for builds and Procfiles, beside `--image`. */
 function demandOnlyImage(path: string | undefined, overrides: Overrides, flags: DeployFlags): void {
   if (flags.dockerfile === true || overrides.buildKeys?.build || flags.buildSecret)
     throw usage(

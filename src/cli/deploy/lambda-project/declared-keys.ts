@@ -1,9 +1,10 @@
 /**
  * Computes the keys that the file of a Lambda project (a SAM template or serverless.yml) declares for one
- * function: variables, limits, schedules and CORS. member.ts makes a layer of them.
+ * function: variables, limits, schedules and CORS. That function is a `Member` of the project. member.ts
+ * merges these keys with those from other sources, such as flags.
  *
- * The file may declare a value that baton cannot determine. Such a key does not lose its value: it keeps the
- * one in force, which is that of the deployed function.
+ * The file may declare a value that baton cannot determine, which is called unknown here. Such a key does not
+ * lose its value: it keeps the one in force, which is that of the deployed function (`existing`).
  */
 import { settingSchemas } from '../../../api/client/client.ts';
 import type { UnknownItems } from '../../../lib/formats.ts';
@@ -35,6 +36,7 @@ export function declaredKeysOf(
   const { env = [], limits, triggers = [], unknownKeys = [] } = handler?.declared ?? {};
   const before = existing?.facts?.declared ?? [];
   const inForce = leavesOf(existing?.settings ?? {});
+  // The code has no handler for baton to call. The handler that the file declares is passed in `_HANDLER`.
   const isClient = handler !== undefined && handler.code.handler === undefined;
   const keptTriggers = hasOwnTriggers ? [] : keptTriggersOf(member, existing);
   const cors = member.cors && corsOf(member.cors, before.includes('cors') && existing?.settings['cors']);
@@ -50,8 +52,8 @@ export function declaredKeysOf(
   const unknownVariables = new Set(
     [...env].flatMap(([name, value]) => (value === undefined ? `env.${name}` : [])),
   );
-  // `before` lists the keys that the file declared at the last deployment. A value from a flag is not in it,
-  // and stays anyway.
+  // `before` lists the keys that the file declared at the last deployment. Those whose values are now unknown
+  // get their deployed values. A key that a flag has set is not in `before`, and is inherited anyway.
   const kept = before.filter(
     (key) =>
       (unknownVariables.has(key) || unknownKeys.includes(keyOf(key))) &&
@@ -90,6 +92,7 @@ function textsOf(triggers: unknown): readonly string[] {
   return (settingSchemas.triggers.safeParse(triggers).data ?? []).map((one) => JSON.stringify(one));
 }
 
+/** Returns the member's known schedules, and the number of unknown ones. */
 function itemsOf({ handler }: Member): DeclaredItems {
   return { known: textsOf(handler?.declared.triggers), count: handler?.declared.unknownTriggers ?? 0 };
 }
@@ -97,6 +100,7 @@ function itemsOf({ handler }: Member): DeclaredItems {
 /** Returns the deployed triggers that stand for the schedules which baton cannot determine. */
 function keptTriggersOf(member: Member, existing: Existing | undefined): readonly object[] {
   const items = itemsOf(member);
+  // The file has no known schedule, and declared none last time. So any deployed triggers come from flags.
   const isFromFlags = items.known.length === 0 && existing?.facts?.declared.includes('triggers') !== true;
   if (member.handler === undefined || isFromFlags) return [];
   const kept = keptItems(items, textsOf(existing?.settings['triggers']), existing?.facts?.unknownTriggers);

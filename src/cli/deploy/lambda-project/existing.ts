@@ -1,7 +1,8 @@
 /**
- * Reads the functions that earlier deployments of a Lambda project have left in the cluster. Each of them
- * stores facts about its project in a variable (`PROJECT_VARIABLE`), such as its routes and the keys that the
- * file declared. import.ts needs those to describe the next deployment.
+ * Reads the functions that earlier deployments of a Lambda project (a SAM template or serverless.yml) have
+ * left in the cluster. Each of them stores facts about its project in an environment variable
+ * (`PROJECT_VARIABLE`), such as its routes and the keys that the project's file declared. import.ts needs
+ * those facts to describe the next deployment.
  */
 import type { ApiClient, FunctionMessage } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';
@@ -11,6 +12,7 @@ import type { Context } from '../../context.ts';
 import { storedOf, type Stored } from '../layers/stored.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';
 
+/** A deployed function. `Stored` contributes its keys. */
 export interface Existing extends Stored {
   /** The stored facts about its project. They are undefined if the function is not from a Lambda project. */
   readonly facts: ProjectFacts | undefined;
@@ -23,6 +25,10 @@ export interface Existing extends Stored {
 /** Reads a deployed function by its name. The result is undefined for a new function. */
 export type LookUp = (name: string) => Promise<Existing | undefined>;
 
+/**
+ * Returns a `LookUp` that asks the cluster. With `--plan`, an unreachable cluster counts as having no
+ * function.
+ */
 export function lookUpIn(
   context: Context,
   flags: { readonly replica?: string; readonly plan?: boolean },
@@ -46,7 +52,10 @@ export function lookUpIn(
       });
 }
 
-/** Returns the name of a function's Lambda project, or undefined if it has none or is a preview. */
+/**
+ * Returns the name of a function's Lambda project. The result is undefined if the function has none, or is a
+ * preview, a temporary copy beside production.
+ */
 export function projectOf({ spec }: Pick<FunctionMessage, 'spec'>): string | undefined {
   return spec?.settings?.['preview'] === undefined ? factsOf(spec?.env)?.name : undefined;
 }

@@ -32,6 +32,7 @@ import { withKeptRoutes } from './kept-routes.ts';
 import { describeMember } from './member.ts';
 import { hasProtectedRoute } from './protection.ts';
 
+/** A Lambda project as functions of baton. `file` is its SAM template or serverless.yml. */
 export interface Imported {
   readonly file: string;
   /** The name of the project. */
@@ -43,14 +44,20 @@ export interface Imported {
   readonly notices: readonly string[];
 }
 
-/** The settings that belong to the project's address, and not to its handlers. */
+/**
+ * The settings about callers and HTTP. A flag for one of them applies to the project's address, and not to
+ * the handlers behind it.
+ */
 const OF_ADDRESS = new Set<string>(
   settingsWithEffect('restricts-callers', 'restricts-requests', 'shapes-http'),
 );
 /** The keys that make no sense for all functions at once. */
 const OF_ONE = new Set(['triggers', 'traffic', 'tag', 'volumes', 'release', 'processes', 'web']);
 
-/** Returns the Lambda project's file that a path names, unless baton's own project file outranks it. */
+/**
+ * Returns the SAM template or serverless.yml that a path names. The result is undefined if there is none, or
+ * if a baton.yaml takes precedence.
+ */
 export function lambdaFileAt(path: string | undefined): string | undefined {
   if (path === undefined) return findAbove(projectFileIn) === undefined ? lambdaFileIn('.') : undefined;
   if (statOf(path)?.isDirectory() === true) return projectFileIn(path) ? undefined : lambdaFileIn(path);
@@ -73,6 +80,7 @@ export async function importProject(
 ): Promise<Imported | undefined> {
   const file = lambdaFileAt(path);
   if (file === undefined) return undefined;
+  // The user has asked for the project by giving the path of its file, and not that of its directory.
   const isAsked = path === file;
   const given = functionName(overrides.name ?? defaultName(dirname(file)), '--name');
   const existing = await lookUp?.(given);
@@ -83,6 +91,7 @@ export async function importProject(
       `${file} defines the code of ${given}`,
       'change it there, or deploy the code under another name',
     );
+  // The function was deployed before, and not as part of a Lambda project.
   const staysSingle = existing !== undefined && existing.facts === undefined;
   if (!isAsked && (choice !== undefined || staysSingle)) return undefined;
   const project = await projectIn(file, isAsked || existing !== undefined);
@@ -101,6 +110,7 @@ interface Request {
   readonly lookUp: LookUp | undefined;
 }
 
+/** Describes all members of the project, or only the one that `--name` selects. */
 async function describeProject(declared: LambdaProject, request: Request): Promise<Imported> {
   const { name, given, path, overrides, lookUp } = request;
   const { file } = declared;
@@ -151,8 +161,9 @@ function codeChoiceOf({ command, changes, buildKeys }: Overrides): string | unde
 }
 
 /**
- * Reads the project. Unless it is certain that the project is meant, an application of the directory's own
- * outranks it, even if the file has a mistake.
+ * Reads the project. `isCertain` is true if the user is known to mean the project. Otherwise the directory
+ * may also contain an application that is not one of the project's functions. That application is then
+ * deployed instead, so the result is undefined, even if the project's file has a mistake.
  */
 async function projectIn(file: string, isCertain: boolean): Promise<LambdaProject | undefined> {
   if (isCertain) return readLambdaProject(file);
@@ -198,8 +209,9 @@ function appliesTo(
       `missing: ${key} is for one function`,
       `choose one of ${chosen.map(({ name }) => name).join(', ')}`,
     );
-  // The open gateway of a further API gets the settings of the project's address too, or it would be a way
-  // around their rules. `routes` is excepted, because a host has only one function.
+  // A project with several APIs may have further gateways beside its address. If such a gateway is open to
+  // callers, it gets the settings of the address too, or callers could use it to bypass them. `routes` is
+  // excepted, because a host name leads to only one function.
   const isBeside = member.isFurther === true && member.reach === 'open' && key !== 'routes';
   if (OF_ADDRESS.has(key)) return member.name === project || isBeside;
   // A variable goes to the handlers that declare it, or to all handlers if none does.

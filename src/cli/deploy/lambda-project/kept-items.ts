@@ -1,8 +1,11 @@
 /**
- * Decides which deployed schedules or routes of a Lambda project stand for those whose values baton cannot
- * determine from the project's file. These items have no names by which they could be matched. So the
- * candidates are the deployed items that equal no known one, and each deployment records them for the next.
- * declared-keys.ts calls this for schedules, and kept-routes.ts for routes.
+ * Decides which deployed schedules or routes of a Lambda project (a SAM template or serverless.yml) must
+ * stay. Both are called items here. declared-keys.ts calls this for schedules, and kept-routes.ts for routes.
+ *
+ * An item is unknown if baton cannot determine its value from the project's file. The deployed item that
+ * corresponds to it should stay, but items have no names by which they could be matched. So the candidates
+ * are the deployed items that equal no known one. Each deployment records its candidates, so that the next
+ * can distinguish them from items that the file has since changed or removed.
  */
 import type { UnknownItems } from '../../../lib/formats.ts';
 
@@ -24,12 +27,16 @@ export function keptItems(
   earlier: UnknownItems | undefined,
 ): readonly string[] | undefined {
   if (count === 0) return [];
+  // The record narrows the candidates, unless the file now has more unknown items than it had then.
   const isRecorded = earlier !== undefined && earlier.count >= count;
   const kept = inForce.filter((one) => !known.includes(one) && (!isRecorded || earlier.kept.includes(one)));
   return kept.length <= count ? kept : undefined;
 }
 
-/** Returns the record for the next deployment. That needs none if all items are known, or none is. */
+/**
+ * Returns the record of the candidates for the next deployment. No record is needed if all items are known,
+ * or none is.
+ */
 export function recordOf(
   { known, count }: DeclaredItems,
   deployed: readonly string[],

@@ -1,7 +1,11 @@
 /**
- * Preserves the deployed routes of a Lambda project that stand for routes whose path or method baton cannot
- * determine from the project's file. import.ts adds them to the project before it lays out the functions.
- * kept-items.ts decides which deployed routes those are.
+ * Preserves deployed HTTP routes of a Lambda project (a SAM template or serverless.yml). If baton cannot
+ * determine a route's path or method from the project's file, that route is unknown, and the deployed route
+ * that corresponds to it is retained. kept-items.ts decides which deployed routes those are. import.ts adds
+ * them to the project before it maps the project to functions of baton.
+ *
+ * A route is protected if the file restricts its callers, for example with an authorizer. The gateway is the
+ * function that passes requests to the project's other functions.
  */
 import type { LambdaRoute, UnknownItems } from '../../../lib/formats.ts';
 import { isRunnable } from '../../../packaging/lambda-projects/code.ts';
@@ -34,6 +38,8 @@ export async function withKeptRoutes(
   name: string,
   lookUp: LookUp | undefined,
 ): Promise<{ readonly project: LambdaProject; readonly kept: ReadonlyMap<string, KeptRoutes> }> {
+  // The function that has the project's name stores the deployed routes, each with the function that serves
+  // it.
   const address = (await lookUp?.(name))?.facts;
   const served = address?.routes.filter((one) => one.isUnsupported !== true) ?? [];
   const kept = new Map<string, KeptRoutes>();
@@ -66,6 +72,10 @@ function demandKnownCode(declared: DeclaredFunction, name: string, inForce: read
   );
 }
 
+/**
+ * Chooses the routes that one function retains among its deployed ones (`inForce`). `earlier` is the record
+ * of the last deployment.
+ */
 function keptRoutesOf(
   declared: DeclaredFunction,
   inForce: readonly LambdaRoute[],
@@ -85,6 +95,7 @@ function keptRoutesOf(
   );
 }
 
+/** Returns the largest number of routes that may be unknown. */
 function countOf(routes: readonly DeclaredRoute[]): number {
   return routes.reduce((sum, one) => sum + (one.undetermined?.count ?? 0), 0);
 }
@@ -99,6 +110,7 @@ function withRoutes(
 ): readonly DeclaredRoute[] {
   const unknown = declared.flatMap((one) => one.undetermined ?? []);
   const isProtected = unknown.some((one) => one.isProtected);
+  // A retained route can be assigned to an API only if all unknown routes belong to the same one.
   const ofOneApi = unknown.every(({ api }) => api?.id === unknown[0]?.api?.id) ? unknown[0] : undefined;
   const added = kept.map(({ method, path, event, ...inForce }) => ({
     method,
@@ -110,8 +122,9 @@ function withRoutes(
     cors: UNKNOWN_CORS,
     unread: [],
   }));
-  // An unknown route closes other routes, because its requests could fall to them. That is unnecessary if all
-  // unknown routes are open and have a deployed one in their place, so they are then dropped.
+  // While an unknown route is in the list, other routes are closed, because requests that are meant for it
+  // could reach them. That is unnecessary if no unknown route is protected, and each has a deployed route in
+  // its place. The unknown routes are then dropped.
   const isServed = !isProtected && kept.length === countOf(declared);
   return [...declared.filter((one) => !isServed || one.undetermined === undefined), ...added];
 }

@@ -1,8 +1,13 @@
 /**
- * Describes one member of a Lambda project for import.ts. A member is a function of baton: either a handler,
- * or a gateway that passes requests to handlers. Its description has the keys of the project's file as a
- * layer (merge.ts), the facts that it stores for its next deployment, and notices for the user. The end of
- * this file formats a member for `--plan`.
+ * Describes one member of a Lambda project (a SAM template or serverless.yml) for import.ts. A member is a
+ * function of baton: either a handler, or a gateway that passes requests to handlers. Its description has:
+ *
+ * - the keys that the project's file declares, as one of the layers that merge.ts combines into the
+ *   function's document, the set of keys that is sent to the cluster;
+ * - facts about the project, which the function stores in a variable for its next deployment;
+ * - notices for the user.
+ *
+ * The end of this file formats a member for `--plan`.
  */
 import { dirname, resolve } from 'node:path';
 import { isSettingName } from '../../../api/client/client.ts';
@@ -28,6 +33,10 @@ import {
   type Protection,
 } from './protection.ts';
 
+/**
+ * The inputs of one member's deployment. `keptRoutes` are deployed routes that stay because baton cannot
+ * determine them from the file.
+ */
 interface Deployment extends Protection {
   readonly buildKeys: GivenBuildKeys | undefined;
   readonly keptRoutes: KeptRoutes | undefined;
@@ -84,6 +93,7 @@ export function describeMember(
   const where = `${handler?.declared.field.written.place ?? file}: `;
   const { command, build, goPackage, handler: handlerName } = handler?.code ?? {};
   const lambda = { event: 'json', ...(handlerName !== undefined && { handler: handlerName }) };
+  // These keys are merged after the flags, so that no flag overrides them.
   const identity = [
     changeOf('name', name),
     changeOf(`env.${PROJECT_VARIABLE}`, JSON.stringify(facts)),
@@ -130,6 +140,10 @@ function keptNotices(kept: readonly string[]): readonly string[] {
   return [`warning: kept as deployed before, because baton cannot determine the value: ${kept.join(', ')}`];
 }
 
+/**
+ * Warns of variables that no handler gets: those of a function that is now a gateway, and those that have no
+ * value from the file, a flag or a secret.
+ */
 function variableNotices({ name, handler }: Member, deployment: Deployment, env: object): readonly string[] {
   const { existing, command } = deployment;
   if (handler === undefined)

@@ -1,9 +1,14 @@
 /**
- * Decides who may call one function of a Lambda project, and explains that to the user. member.ts calls it.
+ * Decides who may call one function of a Lambda project (a SAM template or serverless.yml), and explains that
+ * to the user. member.ts calls it.
  *
  * A route is protected if the project's file restricts its callers, for example with an authorizer. A public
  * function responds to such a route with 403, unless the user has opened it (`isOpenedBy`). Earlier revisions
  * may lack a protection, so a project with a protected route also gets `oldRevisions=internal`.
+ *
+ * A `Member` is one function of the project: a handler, or a gateway that passes requests to handlers. The
+ * project's address is the member that has the project's name. A member's `reach` is `open` if anyone may
+ * call it, `gateway` if a gateway serves its routes, and otherwise `closed`.
  */
 import type { LambdaRoute, ProjectFacts } from '../../../lib/formats.ts';
 import type { Member } from '../../../packaging/lambda-projects/layout.ts';
@@ -23,13 +28,16 @@ export interface Protection {
   readonly command: string;
   readonly existing: Existing | undefined;
   /**
-   * The access of the project's address. `given` is undefined unless a flag sets it, and `stored` if that
-   * function is new or public.
+   * The key `access` of the project's address. `given` is the value of a flag, if any. `stored` is the
+   * deployed value, and is undefined if that function is new or public.
    */
   readonly projectAccess: { readonly given: unknown; readonly stored: unknown };
   /** Whether the project has a protected route. */
   readonly closesOldRevisions: boolean;
-  /** Whether the function is for `baton dev`, which cannot call an internal function, but prints a key. */
+  /**
+   * Whether the function is for `baton dev`. That command cannot call an internal function, so it protects a
+   * function with an access key, which it prints.
+   */
   readonly isLocal: boolean;
 }
 
@@ -46,6 +54,8 @@ export function closedOf(
   { file, project, projectAccess, isLocal }: Protection,
 ): Closed | undefined {
   if (reach === 'open') {
+    // `isFurther` marks the gateway of a further API. It must not be a way around an address that is not
+    // public.
     const isRestricted = isFurther === true && (projectAccess.stored ?? 'public') !== 'public';
     return isRestricted ? { because: `${project} is not public`, access: 'internal' } : undefined;
   }
@@ -98,10 +108,12 @@ function isOpenedBy({ routes, reach }: Member, protection: Protection, mode: str
     const isClosed = members.some((one) => one.name === project && one.reach === 'closed');
     return isClosed && (projectAccess.given === undefined ? wasOpened : projectAccess.given === 'public');
   }
+  // The function was deployed before, and not as part of a Lambda project.
   const wasSingle = existing !== undefined && existing.facts === undefined;
   return mode === 'public' && (wasOpened || wasSingle || changes.some(({ key }) => key === 'access'));
 }
 
+/** Returns the notices that explain why callers of a member are refused, and how to change that. */
 export function accessNotices(member: Member, protection: Protection, access: Access): readonly string[] {
   const { name, routes, reach, privateName = protection.project } = member;
   const { file, changes, isLocal } = protection;

@@ -1,8 +1,10 @@
 /**
- * Decides a function's key `access`, as the last step of merge.ts, and creates the notices about it.
+ * Decides a function's key `access`, and creates the notices about it. This is the last step of merge.ts,
+ * which builds the function's document (the keys that are sent to the cluster) in a `Draft`.
  *
- * A function that another platform's file protects is closed when it is new, unless a flag or baton.yaml
- * declares its access. An existing function keeps its access, and gets a warning if that is public.
+ * Another platform's file, such as a SAM template, may restrict the callers of a function. If that function
+ * is new, it is closed, which means that its access is not public, unless a flag or baton.yaml declares its
+ * access. An existing function keeps its access, and gets a warning if that is public.
  */
 import { withKeys, type Draft } from './draft.ts';
 import type { Stored } from './stored.ts';

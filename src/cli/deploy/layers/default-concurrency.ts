@@ -1,11 +1,15 @@
 /**
- * Limits the concurrency of a function to the capacity of the gunicorn that baton chose for it, which is the
- * number of requests that it serves at once. Without a limit, the autoscaler waits for 70 requests while the
- * server handles one. Threads would help too, but only the user knows whether the application is thread-safe.
- * detected.ts applies the limit, and warnings/hints.ts prints the advice.
+ * Limits the concurrency of a Python function for which baton chose the server gunicorn. The limit is that
+ * server's capacity, the number of requests that it serves at once. detected.ts applies the limit, and
+ * warnings/hints.ts prints the advice.
+ *
+ * Without a limit, the autoscaler by default adds a sandbox only at 70 concurrent requests, while the server
+ * may handle one at a time. Threads would help too, but only the user knows whether the application is
+ * thread-safe. A limit that baton has set is called detected, as opposed to one that the user has set.
  */
 import { defaultFlagsIn, gunicornCapacity } from '../../../packaging/python/gunicorn.ts';
 
+/** The keys of a function, such as `concurrency` and `command`. */
 type Document = Readonly<Record<string, unknown>>;
 
 export interface Deployment {
@@ -36,6 +40,7 @@ export function withDefaultConcurrency({ document, inForce, isGiven, isConfigure
   const capacity = isConfigured ? undefined : gunicornCapacity(document);
   if (capacity === undefined) {
     if (!isLimited) return unchanged();
+    // gunicorn still runs, but its capacity is unknown, so the inherited limit stays.
     if (runsGunicorn(document) && defaultFlagsIn(document) === '')
       return unchanged(`concurrency stays ${before}; if gunicorn now serves more requests at once, raise it`);
     const notice = `concurrency=${before} was the limit for gunicorn, and is no longer set`;

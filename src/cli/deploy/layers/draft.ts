@@ -1,7 +1,8 @@
 /**
- * Defines the draft, on which merge.ts works: a function's document while its layers are being merged,
- * together with the source of each key. The sources distinguish the user's values from defaults, and `--plan`
- * shows them.
+ * Defines the draft, on which merge.ts works. A function's document has the keys that are sent to the
+ * cluster, and is merged from several sources, such as the project file and the flags. A draft is the
+ * document so far, together with the source of each key. The sources distinguish the user's values from
+ * defaults, and `--plan` shows them.
  *
  * A path names a key, such as `max`, or a key inside a map, such as `env.TABLE`.
  */
@@ -10,7 +11,11 @@ import { changedSettings, type Change } from '../project/settings.ts';
 
 export type Document = Readonly<Record<string, unknown>>;
 
-/** The origin of a value. `file` is baton's own project file, and `imported` is another platform's. */
+/**
+ * The origin of a value. A `detected` value follows from the code, and a `stored` one is inherited from the
+ * deployed function. `file` is baton's own project file, and `imported` is another platform's. `preview`
+ * marks the changes for a temporary copy of the function.
+ */
 export type Source = 'default' | 'detected' | 'stored' | 'imported' | 'file' | 'preview' | 'flag';
 
 export interface Draft {
@@ -30,6 +35,10 @@ export function withChanges(draft: Draft, source: Source, changes: readonly Chan
   return relabeled(next, (path, before) => (named.has(path) || named.has(keyOf(path)) ? source : before));
 }
 
+/**
+ * Like `withChanges`, but takes whole keys. It skips an undefined value, whereas a change would reset the
+ * key.
+ */
 export function withKeys(draft: Draft, source: Source, keys: Document = {}): Draft {
   const given = Object.entries(keys).filter(([, value]) => value !== undefined);
   return withChanges(
@@ -49,6 +58,7 @@ export function rewritten(draft: Draft, source: Source, document: Document): Dra
   return { document, sources: new Map(sources) };
 }
 
+/** Gives each key the source that `sourceOf` returns, and leaves the values as they are. */
 export function relabeled(
   { document, sources }: Draft,
   sourceOf: (path: string, before: Source) => Source,
@@ -69,6 +79,7 @@ export function leavesOf(document: Document): ReadonlyMap<string, unknown> {
   return new Map(leaves.filter(([, value]) => value !== undefined));
 }
 
+/** Returns the change that sets the key at a path. The path is split at its first dot. */
 export function changeOf(path: string, value: unknown): Change {
   const [key = '', inner] = path.split(/\.(.*)/s);
   return { key, inner, value };
@@ -76,4 +87,5 @@ export function changeOf(path: string, value: unknown): Change {
 
 export const pathOf = ({ key, inner }: Change): string => (inner === undefined ? key : `${key}.${inner}`);
 
+/** Returns the outer key of a path, such as `env` for `env.TABLE`. */
 export const keyOf = (path: string): string => changeOf(path, undefined).key;

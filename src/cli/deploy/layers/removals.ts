@@ -1,7 +1,7 @@
 /**
  * Lists the values of a deployed function that a deployment would remove, so that `--plan` (plan.ts) can show
- * them. It compares the stored document with the planned one, and leaves out the values that the cluster or a
- * build would bring back.
+ * them. It compares two documents, which are sets of a function's keys: the one that the cluster stores, and
+ * the planned one. It leaves out the values that the cluster or a build would bring back.
  */
 import { FILLED_KEYS, isSettingName, settingsAfter } from '../../../api/client/client.ts';
 import { parseFunctionDocument, toFunctionDocument } from '../../../api/resources/documents/spec.ts';
@@ -42,8 +42,10 @@ export function removalsOf(one: Layered, planned: Document): readonly Removal[] 
   const parsed = parseFunctionDocument(planned);
   const settings = settingsAfter(stored.settings, { settings: parsed.settings, percent: parsed.traffic });
   const after = leavesOf({ ...toFunctionDocument({ ...parsed, settings }) });
+  // These keys have values that the user did not choose, so their loss is not reported.
   const unset = unsetKeys(stored);
-  // A setting that goes entirely is shown as one value.
+  // Some keys, the settings, may be maps. A setting that is removed entirely is shown as one value, and not
+  // key by key.
   const whole = Object.entries(stored.settings).filter(
     ([key]) => isSettingName(key) && !(key in (settings ?? {})),
   );
@@ -53,7 +55,8 @@ export function removalsOf(one: Layered, planned: Document): readonly Removal[] 
   const removals = [...leaves, ...whole].flatMap(([key, value]): readonly Removal[] => {
     if (isOfCode(key) || DERIVED.test(key) || unset.includes(key)) return [];
     if (LISTS.has(key)) return missingItems(value, after.get(key)).map((item) => ({ key, value: item }));
-    // The cluster fills in the default of such a key.
+    // The cluster fills in a default for each of `FILLED_KEYS`, so `after` cannot show that one was removed.
+    // Such a key stays only if a source, such as the file or a flag, still sets it.
     const stays = FILLED_KEYS.some((filled) => filled === key) ? one.merged.sources.has(key) : after.has(key);
     return stays ? [] : [keyOf(key) === 'env' ? { key } : { key, value }];
   });
@@ -81,6 +84,7 @@ function missingItems(before: unknown, after: unknown): readonly unknown[] {
   return [before].flat().filter((item) => !remaining.has(JSON.stringify(item)));
 }
 
+/** Returns the HTTP routes that a function from a SAM template or serverless.yml records in a variable. */
 function lambdaRoutesOf({ env }: Document): readonly string[] {
   const facts = projectFactsIn((env as Readonly<Record<string, string>> | undefined)?.[PROJECT_VARIABLE]);
   return facts?.routes.filter((one) => one.isUnsupported !== true).map(routeText) ?? [];

@@ -21,6 +21,10 @@ const OF_CODE = new Set([
   'packaging',
 ]);
 
+/**
+ * Whether a key describes the code, or is the variable in which baton records facts about an imported
+ * project.
+ */
 export function isOfCode(path: string): boolean {
   return OF_CODE.has(keyOf(path)) || path === `env.${PROJECT_VARIABLE}`;
 }
@@ -34,6 +38,7 @@ export function shownSources(one: Layered): Readonly<Record<string, string>> {
   const own = [...afterDeployment(one).sources]
     .filter(([path]) => !isOfCode(path))
     .map(([path, source]) => [path, source === 'file' || source === 'imported' ? file : source] as const);
+  // `access` and the keys whose defaults the cluster fills in are listed even if no layer sets them.
   return Object.fromEntries([...['access', ...FILLED_KEYS].map((key) => [key, 'default'] as const), ...own]);
 }
 
@@ -53,8 +58,8 @@ export function sourceLines(one: Layered): readonly string[] {
 }
 
 /**
- * Returns the merged draft, together with the settings that the cluster keeps although the document omits
- * them.
+ * Returns the merged keys with their sources, together with the settings that the cluster keeps from the
+ * deployed function although the deployment omits them.
  */
 function afterDeployment({ merged, layers }: Layered): Draft {
   const percent = Number(merged.document['traffic'] ?? 100);

@@ -1,9 +1,10 @@
 /**
- * Applies the stored layer for merge.ts: the keys of the function as the cluster has it.
+ * Computes the keys that a deployment inherits from the deployed function, which is called the stored one.
+ * merge.ts adds them to the `Draft` of the function's document, the set of keys that is sent to the cluster.
  *
- * The cluster fills in the defaults of some keys (`FILLED_KEYS`), so a stored value does not show whether the
- * user chose it. A revision therefore lists the keys that the user set. Filled-in defaults are not inherited,
- * because they would pass for the user's values.
+ * The cluster fills in the defaults of some keys, the filled keys (`FILLED_KEYS`). So a stored value does not
+ * show whether the user chose it, and a revision lists the keys that the user set. Filled-in defaults are not
+ * inherited, because they would pass for the user's values.
  */
 import {
   differsFromDefault,
@@ -45,14 +46,16 @@ function comparedKeys(settings: Document): readonly string[] {
   const keys = FILLED_KEYS.filter(
     (key) => differsFromDefault(settings, key) && !(key in detected && settings[key] === detected[key]),
   );
-  // The handler of a Lambda project has a limit unless the user has removed it.
+  // A function from a SAM template or serverless.yml gets a concurrency limit by default. So a value of 0
+  // shows that the user has removed the limit.
   const isImported = Object.hasOwn(settings['env'] ?? {}, PROJECT_VARIABLE);
   return isImported && settings['concurrency'] === 0 ? [...keys, 'concurrency'] : keys;
 }
 
 /**
- * Returns the stored document without its filled-in defaults. Detected values stay, because a limit may
- * protect state that the new code no longer shows.
+ * Returns the stored document without its filled-in defaults. Values that were detected in earlier code stay.
+ * For example, `max=1` may protect state in memory, even if baton no longer detects that state in the new
+ * code.
  */
 export function withoutDefaults(stored: Stored): Document {
   const { settings } = stored;
@@ -86,6 +89,7 @@ export function fitsCode(stored: Stored, key: string, runtime: string, hasComman
   if (key === 'user') return runtime === 'image';
   // A downloaded Node is part of the earlier artifact, so its path is not inherited.
   if (key === 'interpreter') return !String(stored.settings[key]).startsWith(INTERPRETER_DIRECTORY);
+  // The default for a WSGI application is not inherited. Packaging sets it again if the new code needs it.
   return !(
     key === 'bufferBodyMiB' &&
     unsetKeys(stored).includes(key) &&

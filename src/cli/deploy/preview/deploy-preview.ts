@@ -6,6 +6,9 @@
  * the preview's, which is called moving them. After the build, the function is separated: it is renamed to
  * FUNCTION--PREVIEW, and loses its triggers and, unless flags ask for them, its release command and
  * processes.
+ *
+ * A document is the set of a function's keys that is sent to the cluster. merge.ts builds it from layers, one
+ * for each source of keys.
  */
 import { resolve } from 'node:path';
 import { settingsWithEffect } from '../../../api/client/client.ts';
@@ -57,6 +60,7 @@ import { documentsTarget, putFunctions, type Target } from '../put-functions.ts'
  */
 type Move = (original: string, document: Document) => Document;
 
+/** Returns the functions of the preview `name`, with the stages that package and register them. */
 export async function previewTarget(
   context: Context,
   name: string,
@@ -106,6 +110,9 @@ interface DescribedPreview {
   readonly separated: <One extends Layered>(one: One, expiresMs?: number) => Promise<One>;
 }
 
+/**
+ * Describes the functions of the preview `name`, and moves their hosts. It changes nothing in the cluster.
+ */
 export async function describePreview(
   context: Context,
   name: string,
@@ -117,8 +124,8 @@ export async function describePreview(
   for (const { document } of given) nameInPreview(String(document.name), name);
   const hostsFor = (client: ApiClient, texts: unknown): Promise<PreviewHosts> =>
     previewHostsOf(client, name, [...all, ...given], flags.keepHost ?? [], texts);
-  // With a project file, flags are meant for the preview, so their hosts do not move. Without one, they
-  // repeat production's settings.
+  // With a project file, flags are meant for the preview, so the hosts in them do not move. Without one
+  // (`all` is empty), flags repeat production's settings, so their hosts move too.
   const literal = new Set(all.length === 0 ? [] : overrides.changes.map(pathOf));
   const moverOf =
     (hosts: PreviewHosts): Move =>
@@ -166,6 +173,7 @@ export async function describePreview(
   }, flags.replica);
 }
 
+/** Returns two names for each function: the one in production, and the one in the preview. */
 function withPreviewNames(functions: readonly Described[], preview: string): readonly string[] {
   return functions.flatMap(({ document }) => [
     String(document.name),
@@ -270,7 +278,8 @@ async function describe(
 }
 
 /**
- * Whether production's function has this variable in clear, although another function lists it as a secret.
+ * Whether production's function has this name as a plain variable, although another function lists it as a
+ * secret.
  */
 function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): boolean {
   if (listedSecrets(document)?.includes(inner) === true) return false;
@@ -316,6 +325,10 @@ function movedDefaults({ document, layers }: Layered, move: Move): Record<string
   return Object.fromEntries(Object.entries(moved).filter(([key, value]) => value !== defaults[key]));
 }
 
+/**
+ * Adds the step that separates a function from production to its layers, and prints what the preview leaves
+ * out.
+ */
 function withSeparation<One extends Layered>(
   context: Context,
   one: One,

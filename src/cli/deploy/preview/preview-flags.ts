@@ -13,6 +13,7 @@ const MAX_DAYS = 365;
 
 export const DEFAULT_LIFETIME_MS: number = DEFAULT_DAYS * DAY_MS;
 
+/** The parsed flags. The help texts in `addPreviewOptions` describe them. */
 export interface PreviewFlags {
   readonly preview?: string;
   /** The preview's lifetime in milliseconds. */

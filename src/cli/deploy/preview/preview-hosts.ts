@@ -1,7 +1,10 @@
 /**
- * Finds the hosts of production that a preview replaces by its own, and reports the keys that name them. A
- * variable with the project's URL would otherwise lead from the preview to production. deploy-preview.ts
- * calls this, and the class `PreviewHosts` decides from the routes that are read here.
+ * Finds the host names of production that a preview replaces by its own, and reports the keys that name them.
+ * A preview is a temporary copy of a project beside production. Without the replacement, a variable with the
+ * project's URL would lead from the preview to production. deploy-preview.ts calls this.
+ *
+ * This file reads the routes, which map host names to functions, and the class `PreviewHosts` decides from
+ * them.
  */
 import type { ApiClient } from '../../../api/client/client.ts';
 import { routesIn, withMovedHosts } from '../../../api/client/preview-document.ts';
@@ -11,6 +14,7 @@ import type { Described } from '../project/functions-file.ts';
 import { printable } from '../../terminal/terminal.ts';
 import { keysText } from '../../commands/functions/answers.ts';
 
+/** The keys of a function. */
 type Document = Described['document'];
 
 /**
@@ -31,7 +35,8 @@ export async function previewHostsOf(
     client.call('listDataPlanes', {}),
   ]);
   const isCopy = (row: { function: string }): boolean => row.function.endsWith(`--${preview}`);
-  // Earlier deployments may have put other functions into the preview.
+  // Earlier deployments may have put other functions into the preview. Their routes are converted back to
+  // production's by removing the preview's name from the host.
   const copied = routes.rows.filter(isCopy).map(({ route }) => route.replace(`${preview}.`, ''));
   return new PreviewHosts({
     preview,

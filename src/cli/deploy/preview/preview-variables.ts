@@ -1,7 +1,7 @@
 /**
- * Checks, for deploy-preview.ts, that a preview has the variables that production gets from the key
- * `envFile`. Those files have production's values, so a preview takes nothing from them, and its command line
- * must supply the variables.
+ * Checks, for deploy-preview.ts, that a preview has the variables that production gets from the files which
+ * the key `envFile` names. A preview is a temporary copy of a project beside production. Those files have
+ * production's values, so a preview takes nothing from them, and its command line must supply the variables.
  */
 import type { ApiClient } from '../../../api/client/client.ts';
 import { assert } from '../../../lib/assert.ts';
@@ -53,6 +53,10 @@ export async function demandOwnVariables(
   });
 }
 
+/**
+ * Finds the variables of production's files (`withheld`) for which the preview has neither a flag nor a
+ * secret.
+ */
 async function gapOf(client: ApiClient, { layers, withheld }: Layered): Promise<Gap> {
   assert(layers.preview !== undefined, 'the function was described for a preview');
   const { name, secrets } = layers.preview;

@@ -38,6 +38,7 @@ export function imageFunctionName(image: string): string {
   return nameFrom(image, last.replace(/\.(?:tar|tar\.gz|tgz)$/, ''));
 }
 
+/** Converts `text` to a function name. `shown` is the input that the error quotes. */
 function nameFrom(shown: string, text: string): string {
   const name = text
     .replaceAll(PUNCTUATION_AT_THE_ENDS, '')
@@ -56,8 +57,8 @@ function isHere(path: string): boolean {
 }
 
 /**
- * Returns the shell's name for the working directory. If that was entered through a link, the function is
- * thus named after the link, as in a deployment from outside.
+ * Returns the shell's name for the working directory (`$PWD`). If the user entered the directory through a
+ * symbolic link, the function is thus named after the link, as it would be by `baton deploy LINK`.
  */
 function workingDirectory(): string {
   const actual = process.cwd();

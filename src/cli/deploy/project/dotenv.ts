@@ -13,6 +13,7 @@ import { listedSecrets } from './required-secrets.ts';
 type Variables = Readonly<Record<string, string>>;
 type Deployed = Described & { readonly packaged?: Packaged | undefined };
 
+/** The files that may show, by a dependency or a command, that an application loads `.env` itself. */
 const MANIFESTS = ['package.json', 'requirements.txt', 'pyproject.toml', 'Pipfile', 'go.mod', 'Procfile'];
 /** Matches the libraries that load `.env`, and the flag with which Node and uvicorn do. */
 const LOADER =
@@ -38,8 +39,8 @@ export function readDotenv(file: string): Variables | undefined {
 }
 
 /**
- * Returns, for each `.env` file, the variables that none of the functions beside it has. A file that an
- * application loads itself is skipped.
+ * Returns, for each `.env` file, the names in it that none of the functions beside it has as a variable or a
+ * secret. A file that an application loads itself is skipped.
  */
 export function untakenVariables(functions: readonly Deployed[]): ReadonlyMap<string, readonly string[]> {
   const files = new Set(functions.flatMap(dotenvFiles));
@@ -70,8 +71,8 @@ function loadsDotenv({ path, packaged }: Deployed): boolean {
 }
 
 /**
- * Reads a file, and treats an invalid one as empty. Nobody asked for the file, so a mistake in it is no
- * error.
+ * Reads a `.env` file, and treats an invalid one as empty. The user did not ask for the file to be read, so a
+ * mistake in it is no error.
  */
 function readIfValid(file: string): Variables {
   try {

@@ -1,7 +1,7 @@
 /**
- * Resolves the key `envFile` of a project file for functions-file.ts: the variables of the files that it
- * names are added to the function's `env`. Those files have production's values, so for a preview only the
- * names of the variables are taken.
+ * Resolves the key `envFile` of a project file for functions-file.ts. That key names files of variables,
+ * which are added to `env` in the function's document, the set of its keys. Those files have production's
+ * values. So for a preview, a temporary copy beside production, only the names of the variables are taken.
  */
 import { statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
@@ -18,7 +18,10 @@ interface Withheld {
   readonly missingFiles: readonly string[];
 }
 
-/** `names`: for a preview. `nothing`: for `baton dev`, which chooses among the files itself. */
+/**
+ * The part of the files that is read. A deployment reads the `values`, and a preview the `names`. `baton dev`
+ * reads `nothing`, because it chooses among the files itself.
+ */
 export type EnvFileReading = 'values' | 'names' | 'nothing';
 
 /** The fields that the key `envFile` adds to a function's description. */
@@ -32,15 +35,16 @@ export interface FromEnvFiles {
   readonly fileVariables?: Readonly<Record<string, string>>;
   /** The variables that the function gets from those files, and that are in single quotes there. */
   readonly literalVariables?: readonly string[];
-  /** This is set only for a preview. */
+  /** The variables that a preview does not get. The field is set only for a preview. */
   readonly withheld?: Withheld;
 }
 
 /**
  * Replaces the key `envFile` by the variables in its files. Later files override earlier ones, and `env`
  * overrides all.
- * @param secrets the names that any function lists under `secrets`. A function that has such a list gets none
- * of them as a variable, as under `baton dev`.
+ * @param base the directory that the paths are relative to
+ * @param secrets the names that any function lists under its key `secrets`. If this function has that key
+ * too, it gets none of these names as a variable, as under `baton dev`.
  */
 export function withEnvFiles<One extends { readonly document: Document; readonly where: string }>(
   described: One,

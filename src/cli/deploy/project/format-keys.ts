@@ -1,10 +1,11 @@
 /**
- * Handles the keys that concern a function's format, such as a static site, a Lambda handler or a Cloudflare
- * Worker.
+ * Handles the keys that concern a function's format, the form in which its code is written, such as a static
+ * site, a Lambda handler or a Cloudflare Worker.
  *
  * The format keys are `assets` and `lambda`. They direct packaging, so only the client reads them, and they
- * are removed from the document before it is sent. In the other direction, packaging finds facts that imply
- * further keys, such as `concurrency=1` for a Lambda handler. `withImplied` adds those.
+ * are removed from the document (the function's keys) before it is sent to the cluster. In the other
+ * direction, packaging finds facts that imply further keys, such as `concurrency=1` for a Lambda handler.
+ * `withImplied` adds those.
  */
 import { z } from 'zod';
 import { SCHEDULED_PATH } from '../../../lib/formats.ts';
@@ -28,6 +29,7 @@ const HINTS: Readonly<Record<string, string>> = {
   lambda: 'write lambda: app.handler, or its keys handler (FILE.FUNCTION) and event (2.0, 1.0 or json)',
 };
 
+/** The schema of a list of URL paths, each of which may start with `!`. A flag gives the list as one text. */
 const patterns = z.preprocess(
   (value) => (typeof value === 'string' ? (value.match(/[^\s,[\]"']+/g) ?? []) : value),
   z.array(z.string().regex(/^!?\//, 'not a path from /')),
@@ -109,8 +111,10 @@ export function formatKeysOf(document: Document, where: string, from: string): F
 }
 
 /**
- * Refuses a deployment that would drop a format key unasked. Without a project file a function keeps its
- * settings, but a revision without the key `packaging` does not store its format keys.
+ * Refuses a deployment that would drop a format key although the user has not asked for that. Without a
+ * project file, a function keeps its keys from one deployment to the next. But the format keys are recorded
+ * in the revision's key `packaging`, so if the deployed revision lacks that, the user must repeat them.
+ * @param inForce the document of the deployed function
  * @throws BatonError `invalid-argument`
  */
 export function demandRepeatedKeys(
@@ -159,6 +163,8 @@ export function withImplied(
   // Any other form of `triggers` is left to the parser.
   const isList = Array.isArray(before) && before.every(isMap);
   if (implied?.schedules !== undefined && isList && (before.length > 0 || !isGiven('triggers'))) {
+    // Triggers with this path were generated from a Worker's schedules earlier, and are replaced by the
+    // present ones.
     const own = before.filter(({ path }) => !String(path).startsWith(`${SCHEDULED_PATH}?`));
     // A schedule without a path calls the same handler, so it replaces the crons of the Worker's own file.
     const isReplaced = own.some(({ path, source }) => path === undefined && source === undefined);
@@ -173,6 +179,7 @@ export function hasAffinity({ affinityHeader, loadBalancing }: Document): boolea
   return affinityHeader !== undefined || loadBalancing === 'cookie';
 }
 
+/** Whether the document has a key that makes sense only with several sandboxes. */
 function wantsSeveral(document: Document): boolean {
   return hasAffinity(document) || ['min', 'initial', 'activation'].some((key) => Number(document[key]) > 1);
 }

@@ -44,6 +44,7 @@ export async function confirmReplacement(
   const before = revisions.find(({ number }) => number === current.revision)?.origin ?? '';
   if (before === '' || placeOf(before) === placeOf(next.origin) || spec === undefined) return;
   const document = toFunctionDocument(parseFunctionDocument(next.document));
+  // A deployment that changes no key, and thus no code, replaces nothing.
   if (changedKeys(documentFromWire(spec), document).length === 0) return;
   const was = `${name} was deployed from ${before}`;
   if (terminal.ask === undefined) return progress(`warning: ${was} and is being replaced`);

@@ -38,6 +38,7 @@ export function pathAndCommand(of: Command): { path: string | undefined; command
   const dashes = rawArgs.indexOf('--');
   const after = dashes < 0 ? 0 : rawArgs.length - dashes - 1;
   const [, extra = ''] = words;
+  // A second word such as `KEY=VALUE` without `--` is taken for a variable that lacks its flag.
   if (after === 0 && /^\w+=/.test(extra))
     throw usage('--env', `missing before ${extra}`, `write --env ${extra}`);
   return words.length > after
@@ -85,6 +86,7 @@ export async function projectFunctions(
   if (all.length === 1) return all.map((described) => overridden(described, overrides));
   const names = [...new Set(all.map(({ document }) => String(document.name)))].join(', ');
   if (name === undefined) {
+    // Shared changes, such as those of `--env-file`, apply to all functions. Any other needs `--name`.
     if (changes.every(({ isShared }) => isShared) && command.length === 0)
       return all.map((described) => overridden(described, overrides));
     throw usage('--name', `missing: ${basename(file)} has several functions`, `choose one of ${names}`);
@@ -94,6 +96,7 @@ export async function projectFunctions(
   return chosen.map((described) => overridden(described, overrides));
 }
 
+/** Applies the values from the command line to the description of one function. */
 export function overridden(described: Described, overrides: Overrides): Described {
   const { changes, buildKeys } = overrides;
   return {
@@ -103,7 +106,7 @@ export function overridden(described: Described, overrides: Overrides): Describe
   };
 }
 
-/** Returns the layer of the name and the command, which outranks all settings (merge.ts). */
+/** Returns the changes that set the name and the command. merge.ts applies them after all other flags. */
 export function identityOf({ name, command }: Overrides): readonly Change[] {
   return [
     ...(name === undefined ? [] : [changeOf('name', functionName(name, '--name'))]),
@@ -111,6 +114,7 @@ export function identityOf({ name, command }: Overrides): readonly Change[] {
   ];
 }
 
+/** Adds to the files from which a function's settings were read. Such files are not packaged. */
 export function withSettingFiles(described: Described, files: readonly string[] = []): Described {
   return { ...described, settingFiles: [...(described.settingFiles ?? []), ...files] };
 }
@@ -131,7 +135,8 @@ export async function undescribed(
     .filter(({ spec }) => spec?.settings?.['preview'] === undefined)
     .filter(({ name }) => !names.has(name))
     .filter(({ origin }) => {
-      // Another project may lie in a directory below.
+      // Another project may lie in a directory below, so the project file nearest to the function's origin
+      // (HOST:PATH, the place from which it was deployed) must be in this directory.
       const nearest = findAbove(projectFileIn, origin.slice(origin.indexOf(':') + 1));
       return nearest !== undefined && originOf(dirname(nearest)) === home;
     })

@@ -6,8 +6,8 @@ import { missingSecrets, type ApiClient } from '../../../api/client/client.ts';
 import type { Described } from './functions-file.ts';
 
 /**
- * Returns the listed names, or undefined if the document has no such key. Under `baton dev`, that differs
- * from an empty list.
+ * Returns the names that a function lists under `secrets`, or undefined if it has no such key. `baton dev`
+ * treats a missing key differently from an empty list.
  */
 export function listedSecrets(document: Described['document']): readonly string[] | undefined {
   const { secrets } = document;
@@ -29,7 +29,10 @@ export async function demandSecrets(client: ApiClient, functions: readonly Descr
   if (missing.size > 0) throw missingSecrets([...missing.values()]);
 }
 
-/** Returns the names of the secrets that a function has once a deployment has applied its staged changes. */
+/**
+ * Returns the names of the secrets that a function will have after its next deployment. That deployment
+ * applies the staged changes, which are the additions and deletions that wait for it.
+ */
 export async function keysAtDeployment(client: ApiClient, name: string): Promise<readonly string[]> {
   const { rows } = await client.call('listSecrets', { name });
   const deleted = new Set(rows.filter(({ state }) => state === 'staged-delete').map(({ key }) => key));

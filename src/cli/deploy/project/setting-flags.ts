@@ -1,10 +1,12 @@
 /**
  * Defines the flags for a function's settings, which `baton deploy` and `baton dev` share. settings.ts
- * interprets them. The two files are separate because every process loads the definitions of `baton dev`.
+ * interprets them. The two files are separate because every baton process loads the flags of `baton dev` at
+ * its start, and need not load the code that interprets them.
  */
 import type { Command } from 'commander';
 import { collect, milliseconds, wholeNumber } from '../../arguments/flags.ts';
 
+/** The parsed flags. The help texts in `addSettingOptions` describe those that it defines. */
 export interface SettingFlags {
   readonly concurrency?: number;
   readonly target?: number;

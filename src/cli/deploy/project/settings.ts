@@ -1,7 +1,7 @@
 /**
  * Translates the flags for settings (setting-flags.ts) into changes, for `baton deploy` and `baton dev`, and
- * applies changes to a document. Flags are changes rather than a document of their own, because the settings
- * of an existing function stay unless a flag changes or resets one.
+ * applies changes to a document, the set of a function's keys. Flags are changes rather than a document of
+ * their own, because the settings of an existing function stay unless a flag changes or resets one.
  */
 import { existsSync, statSync } from 'node:fs';
 import {
@@ -32,7 +32,10 @@ export interface Change {
   readonly value: unknown;
   /** Whether the change applies to all functions of a project, as a file of variables does. */
   readonly isShared?: true;
-  /** The file of `--env-file` in which the value is only a placeholder, and is not in single quotes. */
+  /**
+   * The file of `--env-file` that the value comes from, if the value is only a placeholder such as `${TOKEN}`
+   * and is not in single quotes. wrong-values.ts refuses such a value.
+   */
   readonly placeholderIn?: string;
 }
 
@@ -167,7 +170,8 @@ function settingOf(text: string): readonly Change[] {
   if (outer === 'processes' && inner !== '') return [processChange(inner, value)];
   if (isSettingName(outer)) return [functionSetting(outer, inner, value)];
   if (value === undefined) {
-    // A short key may also follow `resources`, as in `resources.memory`. A variable of that name is no short
+    // `KEY-` may use a short key, an alias such as `memory`, which is translated to its full path here. A
+    // short key may also follow `resources`, as in `resources.memory`. A variable of that name is no short
     // key.
     const short = outer === 'resources' ? inner : path;
     const [key = outer, name = inner] = Object.hasOwn(SHORT_KEYS, short) ? (SHORT_KEYS[short] ?? []) : [];
@@ -196,6 +200,7 @@ function functionSetting(key: SettingName, inner: string, text: string | undefin
   return { key, inner: undefined, value: value ?? defaultOf(key) };
 }
 
+/** Whether the value of a key is a map with keys of its own. */
 function hasKeys(key: string): boolean {
   const { properties } = functionDocumentSchema() as { properties: Record<string, { type?: string }> };
   return Object.hasOwn(properties, key) && properties[key]?.type === 'object';
@@ -213,7 +218,7 @@ function pairOf(flag: string, text: string): readonly [key: string, value: strin
   );
 }
 
-/** Applies the changes of one layer (layers/merge.ts). */
+/** Returns a copy of a document (`inForce`) with the changes applied in order. */
 export function changedSettings(
   inForce: Readonly<Record<string, unknown>> | undefined,
   changes: readonly Change[],
@@ -225,6 +230,8 @@ export function changedSettings(
       continue;
     }
     if (key === 'volumes') {
+      // `volumes` is a list of mounts, each starting with `NAME:`. The change replaces those of the volume
+      // `inner`.
       const others = [settings[key] ?? []]
         .flat()
         .filter((one) => typeof one !== 'string' || !one.startsWith(`${inner}:`));
