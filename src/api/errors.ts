@@ -6,6 +6,7 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { BatonError, isBatonError, type ErrorCode, type ErrorFields } from '../lib/errors.ts';
 
+/** The name of the gRPC header that carries the error's detail: its `ErrorBody` as JSON. */
 const DETAIL_KEY = 'baton-error';
 /**
  * The bytes that an error's message and detail may take together. Both travel in headers, of which clients

@@ -1,7 +1,8 @@
 /**
- * TLS on both ends of the gRPC API. The server puts its own TLS listener in front of grpc-js, whose TLS would
+ * TLS on both ends of the gRPC API. The server puts its own TLS server in front of grpc-js, whose TLS would
  * close a connection without giving a reason, and would keep its first certificate after a renewal. The
- * client and the forwarder use `tlsProblemAt` to find out whether TLS is why they cannot connect.
+ * client, and a replica that forwards calls, use `tlsProblemAt` to find out whether TLS is why they cannot
+ * connect.
  */
 import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
@@ -14,7 +15,10 @@ import { CERTIFICATE_HINT, SERVER_OPTIONS, type Identity } from '../tls/identity
 import { beginTls, explaining, isCertificateError, type ClientTls } from '../tls/trust.ts';
 import { toGrpc } from './errors.ts';
 
-/** The time that a client gets to read its refusal, or the authorities, before its socket is destroyed. */
+/**
+ * The time that a client gets to read a refusal, or the certificate authorities, before its socket is
+ * destroyed.
+ */
 const REFUSED_MS = 5_000;
 const EXAMINE_MS = 1_000;
 const CERTS_HINT = 'pass --certs DIR or set BATON_CERTS; curl takes --cacert, --cert and --key';
@@ -99,6 +103,7 @@ export async function tlsProblemAt(
   );
   socket.on('error', () => undefined).destroy();
   const speaksTls = failure === undefined || isCertificateError(failure);
+  // A client without TLS has a problem only if the server uses it.
   if (identity === undefined)
     return speaksTls
       ? new BatonError('unauthorized', `${address} requires TLS and a client certificate`, {

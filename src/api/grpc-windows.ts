@@ -12,8 +12,9 @@ import type { Server } from '@grpc/grpc-js';
 import { Http2SubchannelConnector } from '@grpc/grpc-js/build/src/transport.js';
 import { limits } from '../lib/limits.ts';
 
+/** The period over which the rate of received data is measured. */
 const PERIOD_MS = 250;
-/** The window holds the bytes of this many periods. */
+/** The connection's window is this many times the bytes of one period, which is about a second of data. */
 const PERIODS = 4;
 const SETTINGS = { initialWindowSize: limits.apiWindowBytes };
 
@@ -61,8 +62,9 @@ function widenClient(session: ClientHttp2Session): void {
 type PingCallback = (error: Error | null) => void;
 
 /**
- * Lets a sign of life end the wait of grpc-js for the reply to a ping. No second ping is sent while a reply
- * is under way, because Node fails the eleventh.
+ * Replaces the session's `ping`, so that any received data (a sign of life) ends the wait of grpc-js for the
+ * reply. The real reply may then still be under way. No second ping is sent meanwhile, because Node allows
+ * only ten unanswered pings.
  * @returns the listener for signs of life
  */
 function sparingPings(session: ClientHttp2Session): () => void {
@@ -85,7 +87,10 @@ function sparingPings(session: ClientHttp2Session): () => void {
   return () => endWait(null);
 }
 
-/** @returns the listener for the data of the session's streams */
+/**
+ * Returns a listener for the data of the session's streams, which widens the connection's window as their
+ * rate rises.
+ */
 function widening(session: Http2Session): (data: Buffer) => void {
   let windowBytes = 65_535;
   let sinceMs = 0;

@@ -23,8 +23,9 @@ export interface Authority {
 }
 
 /**
- * Returns the authority that has this fingerprint, after a handshake in which it has verified the server.
- * @param server HOST:PORT of a gRPC listener
+ * Returns the authority that has this fingerprint, after a handshake has shown that it verifies the server's
+ * certificate.
+ * @param server HOST:PORT of a replica's gRPC API
  * @param fingerprint if it is undefined, any authority that verifies the server is returned, and a person
  * must confirm it
  * @throws BatonError `unauthorized` for another authority or host name; `unavailable`; `unsupported` if the
@@ -93,6 +94,7 @@ function isOtherProcess(certificate: X509Certificate | undefined): boolean {
   return role === 'data-plane' || role === 'worker';
 }
 
+/** Makes a handshake that trusts only this authority, and throws if the server's certificate fails it. */
 async function verify(server: string, authority: string): Promise<void> {
   const { host, port } = hostAndPort(server);
   const socket = new Trust(authority).secure(connectTo({ host, port }), host, {

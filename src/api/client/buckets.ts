@@ -1,6 +1,6 @@
 /**
- * Re-exports the rules for buckets of backups, for the command line. For a restore it reads a bucket itself,
- * and must interpret the objects' names as the leader does.
+ * Re-exports, for the command line, the rules for the S3 buckets in which backups are stored. For a restore,
+ * the command line reads a bucket itself, and must interpret the objects' names as the leader does.
  */
 export {
   backupsAmong,

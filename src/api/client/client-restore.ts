@@ -14,8 +14,9 @@ import { checkRestore } from './restore-check.ts';
 
 export { readBackup, type BackupContents } from '../resources/backups/backup-file.ts';
 
-/** This many objects are restored at the same time, so that their commands share writes to the log. */
+/** This many objects are restored at the same time, so that their commands share writes to Raft's log. */
 const AT_ONCE = 8;
+/** The same number for callers' access keys and for certificates, which need no uploads. */
 const KEYS_AT_ONCE = 64;
 /**
  * The names of the tokens that `baton host init` may create, so that both the backup and the new cluster can
@@ -28,7 +29,7 @@ export interface Restored {
   readonly renamed: ReadonlyMap<string, string>;
   /**
    * One line for each setting that does not work with the cluster's configuration, and for each stream
-   * trigger that waits.
+   * trigger (which calls a function for each message of a stream) that cannot read its stream yet.
    */
   readonly warnings: readonly string[];
 }
@@ -91,20 +92,23 @@ export async function restoreBackup(
   };
   await inParallel(oldQuotas, ({ prefix }) => restoreQuota(prefix));
   const clashing = await clashingTokens(client, tokens, oldTokens);
+  // The data keys encrypt the secrets, and also the private parts of the other entries in this block.
   if (dataKeys !== undefined) {
     const restoreSecrets = async (name: string): Promise<void> => {
       for (const { entry } of secrets.get(name) ?? []) await client.restore(entry.subarray());
     };
     const present = new Set((await client.call('listSecrets', { name: '' })).rows.map(({ name }) => name));
     await inParallel([...present], restoreSecrets);
-    // This is the first change. If the cluster lacks the right key, the restore ends here.
+    // This is the first change. The data keys are themselves encrypted, and if the cluster lacks the key for
+    // that, the restore ends here.
     await client.restore(dataKeys.entry.subarray());
     await inParallel(
       [...secrets.keys()].filter((name) => !present.has(name)),
       restoreSecrets,
     );
     const { certificates, acme, receivers, schedules } = contents;
-    // Certificates come before the ACME account and the routes, so that none is ordered again.
+    // Certificates come before the ACME account and the functions' host names. Otherwise the leader would
+    // request new certificates for those names.
     await inParallel(certificates, (entry) => client.restore(entry.subarray()), KEYS_AT_ONCE);
     for (const entry of [...acme, ...receivers, ...schedules]) await client.restore(entry.subarray());
   }
@@ -112,7 +116,7 @@ export async function restoreBackup(
     [...tokens].filter(([name]) => !clashing.has(name)),
     ([, entry]) => client.restore(entry.subarray()),
   );
-  // Quotas come before the functions, which start their minimum of sandboxes at once.
+  // Quotas come before the functions, because a restored function starts its minimum of sandboxes at once.
   await inParallel([...quotas.keys()], restoreQuota);
   const renamed = new Map<string, string>();
   for (const [name, entry] of clashing) {

@@ -1,8 +1,8 @@
 /**
  * A name resolver for grpc-js, which grpc-channel.ts uses for replicas that are given by a host name. It
- * returns only one address of the name, which has accepted a connection. The library would try all addresses,
- * and cannot cancel an attempt: one at a silent address would keep a command alive for minutes after its work
- * is done.
+ * tests the name's addresses, and returns only one that has accepted a connection. grpc-js itself would try
+ * all addresses, and cannot cancel an attempt. An attempt at an address that does not respond would keep the
+ * command line alive for minutes after its work is done.
  */
 import { isIP } from 'node:net';
 import { experimental, Metadata, status } from '@grpc/grpc-js';
@@ -59,6 +59,7 @@ class WorkingAddressResolver implements experimental.Resolver {
         }),
     );
     clearTimeout(late);
+    // `destroy` was called meanwhile.
     if (this.#trial !== trial) return;
     this.#trial = undefined;
     this.#notBeforeMs = performance.now() + PAUSE_MS;

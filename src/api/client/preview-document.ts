@@ -1,7 +1,8 @@
 /**
- * Turns the function documents of a project into those of a preview, for `baton deploy --preview`. A preview
- * is a temporary copy of the project beside production (docs/functions/ci.md#previews). Its functions have
- * names and routes of their own, and no triggers. preview-hosts.ts replaces the host names in their texts.
+ * Turns the documents of a project's functions (the sets of their keys) into those of a preview, for `baton
+ * deploy --preview`. A preview is a temporary copy of the project beside production
+ * (docs/functions/ci.md#previews). Its functions have names and routes (host names with paths) of their own,
+ * and no triggers. preview-hosts.ts replaces the host names in their texts.
  */
 import { isTag, joinAddress } from '../../core/model/functions/address.ts';
 import type { HostRoute } from '../../core/model/functions/host-route.ts';
@@ -58,6 +59,8 @@ export function previewDocument(document: Document, preview: Preview): Document 
     routes: settingSchemas.routes.safeParse(document['routes']).data,
   };
   const { triggers: _ofProduction, ...inherited } = document;
+  // These keys name the functions that get the outcome of an asynchronous call. They are mapped for the
+  // preview too.
   const targets = (['onSuccess', 'onFailure'] as const).flatMap((key) => {
     const target = settings.async?.[key];
     return target === undefined ? [] : [[key, calledName(preview, target as FunctionName)]];
@@ -86,7 +89,7 @@ function previewRoute(route: HostRoute, preview: string): HostRoute {
     : { ...route, route: inPreview(route.route, preview) };
 }
 
-/** The keys whose texts may name a host. `cors` has a rule of its own. */
+/** The keys whose texts may name a host. `cors` is handled separately, at the end of `withMovedHosts`. */
 const WITH_HOSTS = ['env', 'command', 'args', 'build', 'jwt', 'release', 'processes'] as const;
 
 export interface MovedDocument {

@@ -1,10 +1,11 @@
 /**
- * Replaces production's hosts by those of a preview in texts, such as a function's variables, so that the
- * preview calls its own functions (docs/reference/cli.md#baton-preview). preview-document.ts applies this to
- * the keys of a document.
+ * Replaces production's host names by those of a preview in texts, such as a function's variables, so that
+ * the preview calls its own functions (docs/reference/cli.md#baton-preview). A preview is a temporary copy of
+ * a project beside production. preview-document.ts applies this to the keys of a function.
  *
- * A URL stays as it is if no route of the project serves its path. For an origin in `cors.origins` that would
- * still lead to production, the preview's name of that host is added.
+ * A route is a host name, optionally with a path, that leads to a function. A URL stays as it is if no route
+ * of the project serves its path. If an origin in `cors.origins` would thus still lead to production, it
+ * stays, and the preview's form of it is added.
  */
 import { domainToASCII } from 'node:url';
 import { joinAddress } from '../../core/model/functions/address.ts';
@@ -22,6 +23,10 @@ export interface HostFacts {
    * texts.
    */
   readonly deployed: readonly HostRoute[];
+  /**
+   * The addresses of the data planes. Each function is reachable there as `NAME.DOMAIN` and under
+   * `/function/NAME`.
+   */
   readonly dataPlanes: readonly {
     readonly url: string;
     readonly internalUrl?: string | undefined;
@@ -44,6 +49,7 @@ const ENCODED_URL = /\bhttps?%3A%2F%2F(?:[\w.-]|%3A|%2F)+/gi;
  * cannot.
  */
 const WEB = /^(?:$|(?:https?|wss?|grpcs?):)/i;
+/** Matches a path that calls a function by its name, which is the second group. */
 const BY_PATH = /^(\/(?:async-)?function\/)([^/]+)/;
 
 interface Mention {
@@ -54,8 +60,8 @@ interface Mention {
 }
 
 /**
- * `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and `*.example.com` becomes
- * `*.pr-12.example.com`.
+ * Returns the preview's form of a route: `shop.example.com/api` becomes `pr-12.shop.example.com/api`, and
+ * `*.example.com` becomes `*.pr-12.example.com`.
  */
 export const inPreview = (pattern: string, preview: string): string =>
   pattern.replace(/^(\*\.)?/, `$1${preview}.`);
@@ -96,7 +102,7 @@ export class PreviewHosts {
    * deployed later, or if a wildcard route serves it.
    */
   origins(origin: string): string[] {
-    // A wildcard of CORS covers any number of labels.
+    // A wildcard of CORS covers any number of labels, so it also covers the preview's hosts.
     if (origin.includes('*')) return [origin];
     const moved = this.moved(origin);
     const [host] = this.ofProduction(moved);
@@ -107,7 +113,9 @@ export class PreviewHosts {
     return [origin, origin.replace(host, own)];
   }
 
-  /** Returns the hosts in the text that lead to a route of production, except those in `HostFacts.kept`. */
+  /**
+   * Returns the hosts in the text that lead to a route of production, except those in `HostFacts.verbatim`.
+   */
   ofProduction(text: string): string[] {
     const hosts = [...text.matchAll(MENTION)].flatMap(({ groups = {} }) =>
       WEB.test(groups['before'] ?? '') ? [normalized(groups['host'] ?? '')] : [],

@@ -1,7 +1,8 @@
 /**
- * Orders the functions of a project so that one `baton deploy` can move a host route from one of them to
- * another. A route belongs to one function at a time, and functions are deployed one by one. So the function
- * that gives it up, its giver, must come before its taker.
+ * Orders the functions of a project so that one `baton deploy` can move a route from one of them to another.
+ * A route is a host name, optionally with a path, that leads to a function. It belongs to one function at a
+ * time, and functions are deployed one by one. So the function that gives it up, its giver, must come before
+ * its taker.
  */
 import { patternOf } from '../../core/model/functions/host-route.ts';
 import { isBatonError } from '../../lib/errors.ts';
@@ -9,6 +10,7 @@ import { hostRoutes } from '../resources/function-keys/host-routes.ts';
 import { invalidField } from '../resources/invalid.ts';
 import type { ApiClient } from './client.ts';
 
+/** A function to deploy. `document` has its keys. */
 interface Item {
   readonly document: Readonly<Record<string, unknown>>;
   /** The prefix that names the document's place in errors. */
@@ -50,8 +52,9 @@ export async function inRouteOrder<T extends Item>(
 }
 
 /**
- * Removes from each document the routes that an earlier function of the list has now. A check deploys
- * nothing, so it would otherwise fail on a route that the real deployment moves.
+ * Removes from each document the routes that an earlier function of the list has now. This is for `baton
+ * deploy --plan`, which has the cluster check the documents without deploying them. That check would
+ * otherwise fail on a route that the real deployment moves.
  * @param items must be in the order of {@link inRouteOrder}
  */
 export async function withoutMovedRoutes<T extends Item>(

@@ -1,7 +1,8 @@
 /**
- * Streams the output and input of a run, which is a one-off command in a sandbox, or of a release command.
- * The command line uses it to follow such a command. The streams consist of single calls with a position or a
- * sequence number. Each can be repeated, so both streams continue across failovers.
+ * Streams the output and input of a run, which is a one-off command in a sandbox, or of a release command,
+ * which a deployment runs before its new revision. The command line uses it to follow such a command. The
+ * streams consist of single calls with a position or a sequence number. Each call can be repeated, so both
+ * streams continue across failovers.
  */
 import { systemClock } from '../../os/clock.ts';
 import { isTransient } from '../../lib/errors.ts';
@@ -11,6 +12,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { ApiClient } from './client.ts';
 
 const RETRY_MS = 100;
+/** The number of bytes between two searches for the leader (`leaderSearch`). */
 const BYTES_PER_SEARCH = 8_388_608;
 const NO_DATA = new Uint8Array(0);
 
@@ -23,8 +25,8 @@ const about = ({
 }: Target): Pick<api.ReadRunRequest, 'name' | 'id' | 'worker'> => ({ name, id, worker });
 
 /**
- * Repeats a call after transient errors for up to `limits.runClientMs`, after which a worker ends an attached
- * run without a client.
+ * Repeats a call after transient errors, for up to `limits.runClientMs`. Longer would be useless, because a
+ * worker ends a run whose attached client has been absent for that time.
  */
 function persistently<Reply>(call: () => Promise<Reply>, signal: AbortSignal | undefined): Promise<Reply> {
   const attempt = (): Promise<Attempt<Reply>> =>
@@ -110,6 +112,7 @@ export async function writeAll(
   await send(NO_DATA, true);
 }
 
+/** Sends a new size of the terminal. The sequence number 0 marks a request without input. */
 export async function resize(
   client: ApiClient,
   run: Target,

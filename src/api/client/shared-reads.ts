@@ -1,6 +1,8 @@
 /**
- * The replies to the reads with which a command checks its functions before it changes them. The checks run
- * one after another, because they print and ask in order. With shared replies, they wait for no round trip.
+ * A cache of replies that `ApiClient` (client.ts) uses while a command of the command line checks its
+ * functions before it changes them. The checks run one after another, because they print and ask in order.
+ * The replies are requested in advance, and equal calls share one, so the checks need not wait for a round
+ * trip each.
  */
 import type { UnaryMethod } from '../methods/types.ts';
 
@@ -14,9 +16,13 @@ const SHARED: ReadonlySet<UnaryMethod> = new Set([
 ] as const);
 
 export class SharedReads {
-  /** By method and request. A failure is shared too, so that an unreachable cluster is awaited once. */
+  /**
+   * The replies, by method and request. A failure is shared too, so that the command waits only once for an
+   * unreachable cluster.
+   */
   readonly #replies = new Map<string, Promise<unknown>>();
 
+  /** Returns the cached reply to an equal call, or else calls `ask`. */
   reply<Reply>(method: UnaryMethod, request: unknown, ask: () => Promise<Reply>): Promise<Reply> {
     if (!SHARED.has(method)) return ask();
     const key = `${method} ${JSON.stringify(request)}`;

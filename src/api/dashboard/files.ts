@@ -71,6 +71,10 @@ export async function sendDashboard(
   );
 }
 
+/**
+ * Returns the content security policy. The page may load only its own files, and call only its origin and
+ * `replicas`.
+ */
 function policyOf(replicas: readonly string[]): string {
   return [
     "default-src 'none'",

@@ -1,9 +1,10 @@
 /**
- * The listener of `baton dashboard`. It serves the page, and translates the page's HTTP requests into calls
- * of the command line's client. So it needs only the gRPC addresses, and has the client's token, certificate
- * and failover.
+ * The local HTTP server of `baton dashboard`. It serves the dashboard, the cluster's web page, and translates
+ * the page's HTTP requests into calls of the command line's gRPC client. So it needs only the gRPC addresses,
+ * and has the client's token, certificate and failover.
  *
- * Every user of the machine can reach the port, so each call needs the secret of the printed address.
+ * Every user of the machine can reach the port. So each call needs a random secret, which is part of the
+ * address that the command prints.
  */
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -23,7 +24,7 @@ import { isDashboardRequest, sendDashboard } from './files.ts';
 
 const HOST = '127.0.0.1';
 const HINT = 'open the whole address that baton dashboard printed';
-/** The calls that the page may make besides reads. A browser stores the secret, so it allows no others. */
+/** The calls that the page may make besides reads. The list is short because a browser stores the secret. */
 const ACTIONS: ReadonlySet<Method> = new Set([
   'rollbackFunction',
   'invokeFunction',
@@ -89,12 +90,14 @@ async function serve(
 
 function send(client: ApiClient, method: Method, message: never): Promise<unknown> {
   if (callOf(method).mutates) return client.mutate(method as MutationMethod, message);
-  // Without a request id, a retry after a lost connection would run the function again.
+  // The other actions have no request id by which a retry is recognized, so they are sent only once. For
+  // example, a retry of `invokeFunction` after a lost connection would run the function again.
   return ACTIONS.has(method)
     ? client.callOnce(method as UnaryMethod, message)
     : client.page(method as UnaryMethod, message);
 }
 
+/** Whether the proxy passes a call on: one of `ACTIONS`, or a read that is not a stream. */
 function isOffered(method: Method): boolean {
   return ACTIONS.has(method) || (callOf(method).role === 'view' && !BatonService[method].responseStream);
 }

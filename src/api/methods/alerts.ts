@@ -9,6 +9,9 @@ import { upkeepChange } from '../resources/upkeep-change.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
+/**
+ * The rights that these calls need: a token with the role `operate` that is not limited to some functions.
+ */
 const RIGHT = { role: 'operate', action: 'manage alerts', needsAllNames: true } as const;
 
 export const listReceivers: Call<'listReceivers'> = {

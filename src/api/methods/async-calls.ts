@@ -19,7 +19,10 @@ import type { Call, CallContext } from './call.ts';
 import { flag, text, wholeNumber } from './http-input.ts';
 
 const DEFAULT_ROWS = 50;
-/** The timeout of most of these calls. It is long, because the queue may be electing its own leader. */
+/**
+ * The timeout of most of these calls. It is long, because the NATS servers that store the queue may be
+ * electing their own leader.
+ */
 const timeoutMs = 30_000;
 /** A purge gets more time, because NATS reads every block that it purges. */
 const PURGE_TIMEOUT_MS = 120_000;
@@ -68,6 +71,7 @@ export const getCall: Call<'getCall'> = {
     const { head, content } = await callOf(id, context);
     const { request, response, output } = content;
     const view = { ...callView(head), output: output && { lines: output } };
+    // The request and the result may contain private data, so a `view` token gets neither.
     if (!hasRole(context.by, 'deploy')) return view;
     return {
       ...view,
@@ -94,6 +98,7 @@ export const cancelAllCalls: Call<'cancelAllCalls'> = {
   role: 'deploy',
   action: 'cancel calls',
   timeoutMs,
+  // A request with `until` continues an earlier one, which already has a row in the audit list.
   audit: ({ until }) => (until ? undefined : {}),
   http: [
     {
@@ -199,6 +204,7 @@ export const pauseCalls: Call<'pauseCalls'> = {
   },
 };
 
+/** Reads a function by its name, which the caller's token must be allowed to access. */
 async function functionOf(given: string, { backend, by }: CallContext): Promise<FunctionRecord> {
   const name = reachedName(by, given);
   const record = (await backend.read()).get(name);
@@ -206,7 +212,10 @@ async function functionOf(given: string, { backend, by }: CallContext): Promise<
   return record;
 }
 
-/** Reads a call by its id or alias. One of a function outside the token's prefix is reported as not found. */
+/**
+ * Reads a call by its id, or by the alias that `view` tokens see instead (call-aliases.ts). A call of a
+ * function that the token may not access is reported as not found.
+ */
 async function callOf(
   given: string,
   { aliases, backend, by }: CallContext,

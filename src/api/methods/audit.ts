@@ -1,7 +1,7 @@
 /**
  * The record (see call.ts) of the API call that reads the audit list, which has a row for each change that
- * was made through the API. audited.ts writes the rows. A token with a prefix sees only the rows of its
- * functions.
+ * was made through the API. audited.ts writes the rows. A token may be limited to the functions whose names
+ * begin with a prefix, and then sees only their rows.
  */
 import type { AuditRecord } from '../../core/model/cluster/audit.ts';
 import { reaches } from '../../core/model/cluster/token.ts';
@@ -26,6 +26,7 @@ export const listAudit: Call<'listAudit'> = {
     },
   ],
   async handle({ object, token, sinceMs, limit }, { backend, by }) {
+    // This throws if the object is outside the token's prefix.
     if (by.prefix !== '' && object !== '') reachedName(by, object, 'object');
     const { records } = (await backend.read()).tables.audit;
     const matching = records.filter(
@@ -40,7 +41,7 @@ export const listAudit: Call<'listAudit'> = {
       rows,
       truncated: rows.length < matching.length,
       full: records.length >= limits.auditRecords,
-      // UPGRADE(0.11): without it, that command line warns that nothing is recorded.
+      // UPGRADE(0.11): without this field, the command line of that release warns that nothing is recorded.
       recording: true,
     };
   },

@@ -1,6 +1,7 @@
 /**
  * The record (see call.ts) of the API call that summarizes asynchronous work: the functions with the most
- * waiting and running calls, and the triggers that fire next. It reads only the leader's memory.
+ * waiting and running asynchronous calls, and the triggers, such as schedules, that fire next. It reads only
+ * the leader's memory. Dead letters are the calls that have failed for good.
  */
 import { reaches } from '../../core/model/cluster/token.ts';
 import type { FunctionName } from '../../lib/ids.ts';

@@ -34,6 +34,7 @@ import { volumeStatus } from '../resources/function-keys/volumes.ts';
 
 /** The time for which the status waits for a replica that does not respond to Raft. */
 const SILENT_REPLICA_MS = 100;
+/** The number of recent events about failures from which `allProblemsOf` explains missing sandboxes. */
 const MAX_FAILURES = 200;
 const RETRY_MS = 20;
 
@@ -54,13 +55,15 @@ export const getStatus: Call<'getStatus'> = {
     pageToken === '' && backend.leader().kind === 'none' && !backend.raft().isRemoved,
   async handle(request, context) {
     const { backend, clock, options } = context;
-    // A leader that was busy may act again after one round of heartbeats.
+    // A leader that was busy may be unable to act until one round of Raft's heartbeats has confirmed it, so
+    // the status waits for that.
     const isSettled = (): boolean => backend.raft().role !== 'leader' || backend.leader().kind === 'self';
     await holdsWithin(clock, isSettled, { everyMs: RETRY_MS, timeoutMs: options.peerTimeoutMs });
     const raft = backend.raft();
     const leads = backend.leader().kind === 'self';
     const isSilent = ({ id }: MemberView): boolean => leads && id !== raft.id && !raft.reachable.includes(id);
-    // The queue's leader may have been on the host of a silent replica.
+    // The queue of asynchronous calls has its own leader in NATS. That may have been on the host of a silent
+    // replica, so the status then waits only briefly for the queue.
     const queueWaitMs = backend.members.some(isSilent) ? SILENT_REPLICA_MS : undefined;
     const [queue, replicas] = await Promise.all([
       leads && request.quick !== true ? backend.calls.status(queueWaitMs) : undefined,
@@ -104,6 +107,7 @@ export const getStatus: Call<'getStatus'> = {
     const upkeep = leads ? upkeepOf(context) : {};
     const { brief = false, allProblems = false } = request;
     const scales = leads && (!brief || allProblems) ? await functionScales(context) : [];
+    // Workers and functions are paged as one list, with the workers first. Only a worker's row has an `id`.
     const { rows, nextPageToken } = pageOf(
       [...(others?.workers ?? []), ...(brief ? [] : scales)],
       request,
@@ -160,6 +164,7 @@ async function allProblemsOf(
   );
 }
 
+/** Returns the state of scheduled backups, and the number of paused receivers of alerts. */
 function upkeepOf({ backend }: CallContext): Pick<api.ClusterStatus, 'backups' | 'pausedReceivers'> {
   const receivers = backend.alerts().list();
   const pausedReceivers = receivers.filter(({ state }) => state === 'paused').length || undefined;
@@ -167,7 +172,8 @@ function upkeepOf({ backend }: CallContext): Pick<api.ClusterStatus, 'backups' |
 }
 
 /**
- * Returns the problems of HTTPS for callers, or undefined if the cluster neither has nor orders certificates.
+ * Returns the problems of HTTPS for callers, or undefined if the cluster has no certificates and requests
+ * none.
  */
 function httpsProblems({ backend, by }: CallContext): api.Problem[] | undefined {
   const { https } = backend;
@@ -246,8 +252,9 @@ export const transferLeadership: Call<'transferLeadership'> = {
 };
 
 /**
- * Records the transfer in the events of the new leader, from which events are read. A transfer to itself
- * changes nothing there, and adds the event with the token's name.
+ * Records the transfer in the events of the new leader, because clients read events from the leader. It does
+ * so by asking the new leader for a transfer to itself. That changes nothing, but adds the event with the
+ * token's name.
  */
 async function recordAtSuccessor({
   backend,
@@ -307,8 +314,8 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
 }
 
 /**
- * Asks a replica for its state. This replica's membership decides whether it votes, because a learner's own
- * log may lack its addition or its promotion.
+ * Asks a replica for its state. Whether it votes is taken from this replica's list of members. A learner, a
+ * new replica that does not vote yet, may not have the log entry that added or promoted it.
  * @param isSilent whether it does not respond to Raft, so that the status waits only briefly for it
  */
 async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {
@@ -331,6 +338,7 @@ async function reportOf(member: MemberView, context: CallContext): Promise<api.R
   }
 }
 
+/** Returns the row of a replica that did not respond. Decoding no bytes gives every field its default. */
 function unreachable({ id, grpc, http }: MemberView): api.Replica {
   return { ...api.Replica.decode(new Uint8Array()), id, role: 'unreachable', voter: true, grpc, http };
 }

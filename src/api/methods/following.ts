@@ -16,6 +16,7 @@ const KEEP_ALIVE_MS = 15_000;
 
 export interface Polled<Page> {
   readonly page: Page;
+  /** Whether the page has something that the client has not seen. */
   readonly hasNews: boolean;
   /** Whether the next page is ready now. */
   readonly hasMore?: boolean;

@@ -1,6 +1,7 @@
 /**
  * Builds the API's messages for functions, as one caller may see them, for the handlers in functions.ts. A
- * token sees only the functions within its prefix, and a `view` token does not see the values of variables.
+ * token with a prefix sees only the functions whose names begin with it, and a token with the role `view`
+ * does not see the values of variables.
  */
 import type { DataPlaneRow } from '../../core/leader/types.ts';
 import { mainRevision, type FunctionRecord, type FunctionSpec } from '../../core/model/function.ts';
@@ -15,8 +16,9 @@ import { withoutLogs } from '../resources/views/runs.ts';
 import type { CallContext } from './call.ts';
 
 /**
- * Returns one page of the list of functions. It pauses between slices of rows, because the leader would
- * otherwise read no heartbeat, and its lease would end.
+ * Returns one page of the list of functions. It pauses between slices of rows, so that Raft's messages are
+ * still read. Otherwise the leader's lease, the time for which it may act without a new confirmation from a
+ * majority, would end.
  */
 export async function functionPage(
   request: api.ListFunctionsRequest,
@@ -28,6 +30,7 @@ export async function functionPage(
     .list()
     .filter((record) => record.name > pageToken && reaches(by, record.name) && matches(record, request));
   const leader = backend.leading();
+  // A filtered list looks up its revisions one by one, and a full list reads the scales of all at once.
   const scaleOf: ScaleOf = (origin ?? project) === undefined ? allScales(leader) : (id) => leader.scale(id);
   const dataPlanes = leader.dataPlanes();
   const slices = new Slices(clock);
@@ -44,6 +47,10 @@ export async function functionPage(
   return { rows };
 }
 
+/**
+ * Whether a function passes the request's filters: the place from which it was deployed, and the name of its
+ * Lambda project.
+ */
 function matches(record: FunctionRecord, { origin, project }: api.ListFunctionsRequest): boolean {
   const main = mainRevision(record);
   if (origin !== undefined && main.origin !== origin && !main.origin.startsWith(`${origin}/`)) return false;

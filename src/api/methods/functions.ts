@@ -2,6 +2,10 @@
  * The API calls that list, deploy and delete functions, and that move their traffic between revisions. Each
  * export is the record of one call (see call.ts). The handlers validate the request and build the reply, and
  * the backend makes the change. put-request.ts parses a deployment.
+ *
+ * A function's generation is a number that rises when it changes. A trial is a test start of one sandbox
+ * before a revision is stored. The `laggards` of a reply are the data planes that have not confirmed the
+ * change.
  */
 import { z } from 'zod';
 import { keptSettings } from '../../core/model/functions/settings.ts';
@@ -184,6 +188,7 @@ export const putFunction: Call<'putFunction'> = {
   },
 };
 
+/** Checks deployments without making them, for `baton deploy --plan`. */
 export const checkFunction: Call<'checkFunction'> = {
   role: 'deploy',
   action: 'check a deployment',
@@ -196,12 +201,16 @@ export const checkFunction: Call<'checkFunction'> = {
   },
 };
 
+/**
+ * Starts a deployment's release command, such as a migration, before `putFunction`. If it cannot start yet,
+ * `waitsFor` has the reason.
+ */
 export const startRelease: Call<'startRelease'> = {
   role: 'deploy',
   action: 'deploy',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
-  // A release command that starts adds its own row.
+  // A release command that starts adds its own row to the audit list.
   audit: false,
   http: [],
   async handle(request, context) {
@@ -315,6 +324,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
   },
 };
 
+/** Changes the traffic split or the tags, and builds the reply of `routeFunction` and `rollbackFunction`. */
 async function route(request: RouteRequest, { backend, by }: CallContext): Promise<api.RouteFunctionReply> {
   const { record, isUnchanged, laggards } = await backend.route(request, by);
   const { name, uid, generation, specIndex } = record;
@@ -366,6 +376,7 @@ function demandFew(key: string, entries: number): void {
     throw invalidField(key, `${entries} entries`, `send at most ${limits.routeChanges} at a time`);
 }
 
+/** Returns the names of the volumes that the caller agrees to unmount with the change. */
 function unmountOf({ unmount }: Pick<api.RouteFunctionRequest, 'unmount'>): readonly string[] {
   const names = unmount?.names ?? [];
   demandFew('unmount', names.length);

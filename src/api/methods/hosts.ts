@@ -2,8 +2,9 @@
  * The API calls for the hosts that `baton host` manages. Each export is the record of one call (see call.ts),
  * and none has an HTTP route.
  *
- * Operators make some of the calls with an API token. Hosts make those with `checksOwnCredential`: a new host
- * presents a join token, and a member presents its host secret or the receipt of its removal.
+ * Operators make some of the calls with an API token. Hosts make those with `checksOwnCredential`. A new host
+ * presents a join token, which an operator has created for it. A member presents its host secret, which it
+ * generated when it joined, or the receipt that it got for its removal.
  */
 import { ROOT } from '../../core/model/cluster/token.ts';
 import { limits } from '../../lib/limits.ts';
@@ -19,8 +20,8 @@ import type { Call } from './call.ts';
 const DEFAULT_TOKEN_MS = 3_600_000;
 const ACTIONS: readonly HostAction[] = ['prepare-restart', 'end-restart', 'leave'];
 /**
- * The ports at which the hosts of a cluster call each other. The holder of a join token may have only these
- * probed.
+ * The ports at which the hosts of a cluster call each other. A joining host can ask the cluster to probe its
+ * ports, but only these.
  */
 const PROBED_PORTS = [4222, 6222, 7100, 7200, 7300, 8081];
 
@@ -56,6 +57,10 @@ export const createJoinToken: Call<'createJoinToken'> = {
   },
 };
 
+/**
+ * Validates `ephemeralMs`, the time after which a host that joined with the token is removed automatically if
+ * it stays away.
+ */
 function demandValidEphemeral(ephemeralMs: number, isReplica: boolean): void {
   if (isReplica)
     throw invalidField('ephemeralMs', 'only an operator removes a replica host', 'use it for worker hosts');
@@ -140,6 +145,10 @@ export const joinHost: Call<'joinHost'> = {
   },
 };
 
+/**
+ * Exchanges a member's state with the cluster. The reply may wait for a change, for up to
+ * `limits.hostSyncMs`.
+ */
 export const syncHost: Call<'syncHost'> = {
   role: 'view',
   checksOwnCredential: true,
@@ -153,7 +162,8 @@ export const changeHost: Call<'changeHost'> = {
   role: 'view',
   checksOwnCredential: true,
   isRepeated: true,
-  // A restart gets no row. It changes nothing lasting, and an upgrade must be able to go back after it.
+  // A restart gets no row in the audit list. It changes nothing lasting, and an upgrade must be able to go
+  // back to the earlier release after it.
   audit: ({ action, dataPlanes }, progress) => {
     if (action === 'set-data-planes')
       return { token: '(host)', action, detail: `${dataPlanes} on ${progress?.address}` };
@@ -181,6 +191,7 @@ export const changeHost: Call<'changeHost'> = {
   },
 };
 
+/** Returns the progress of the removal that a receipt names. */
 export const getRemoval: Call<'getRemoval'> = {
   role: 'view',
   checksOwnCredential: true,

@@ -1,7 +1,7 @@
 /**
  * The API calls for the certificates that data planes present to callers (docs/functions/domains.md#https). A
- * certificate is uploaded, or ordered from an ACME authority such as Let's Encrypt. No reply contains a
- * private key. Each export is the record of one call (see call.ts).
+ * certificate is uploaded, or requested from an ACME authority such as Let's Encrypt. ACME calls such a
+ * request an order. No reply contains a private key. Each export is the record of one call (see call.ts).
  */
 import { domainToASCII } from 'node:url';
 import { z } from 'zod';
@@ -29,6 +29,10 @@ import { jsonBody, text, type Body } from './http-input.ts';
 /** The timeout of `enableHttps`, whose registration takes up to four requests to the authority. */
 const ENABLE_MS = 60_000;
 
+/**
+ * Returns the arguments that all changes share. `ensureKey` makes sure that the cluster has the key with
+ * which private keys are stored encrypted.
+ */
 function changeOf(request: { readonly requestId: string }, context: CallContext): HttpsChange {
   const { backend, by } = context;
   const requestId = parseRequestId(request.requestId, by);
@@ -39,6 +43,7 @@ function changeOf(request: { readonly requestId: string }, context: CallContext)
   };
 }
 
+/** Returns a warning if the data planes are not set up to accept HTTPS. */
 function warningsOf({ backend }: CallContext): string[] {
   const problem = listenerProblem(backend.leading().dataPlanes());
   return problem === undefined ? [] : [`${problem.message}; ${problem.hint}`];
@@ -208,6 +213,7 @@ export const deleteCertificate: Call<'deleteCertificate'> = {
     },
   ],
   async handle(request, context) {
+    // A hexadecimal text is taken for a certificate's id, and any other for a host name.
     const given = /^[0-9a-f]+$/.test(request.name) ? request.name : hostOf(request.name);
     if (given === '')
       throw invalidField('name', 'not a host name or an id', 'run baton cert list for the names');

@@ -71,7 +71,7 @@ import * as tokens from './tokens.ts';
 import * as triggers from './triggers.ts';
 import * as workers from './workers.ts';
 
-/** A call of the proto without a record does not compile here. */
+/** All records. The type makes compilation fail if a call of the proto has no record. */
 const CALLS: { readonly [M in Method]: Call<M> } = {
   ...cluster,
   ...replicas,

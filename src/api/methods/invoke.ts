@@ -14,10 +14,11 @@ import { reachedName } from '../resources/credentials/rights.ts';
 import type { Call, Header } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
+/** Matches a token of HTTP's grammar, which is the form of a method and of a header's name. */
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 /**
- * The headers that a test call may not set. `host` could select another function, the voucher is the
- * replica's to add, and the others change the framing.
+ * The headers that a test call may not set. `host` could select another function, only the replica may add
+ * `x-baton-voucher`, and the others change the framing.
  */
 const RESERVED = /^(host|connection|content-length|transfer-encoding|upgrade|expect|x-baton-voucher)$/i;
 
@@ -60,8 +61,9 @@ export const invokeFunction: Call<'invokeFunction'> = {
       });
     const startMs = clock.now();
     let response = await options.sendTestCall(urls, sent);
-    // An internal function looks unknown without a voucher, which proves the token's right to call it. As in
-    // `baton invoke`, only such a function gets one.
+    // A data plane reports an internal function as unknown, unless the request has a voucher: a signed proof
+    // of the token's right to call it. As in `baton invoke`, the voucher is sent only after that response, so
+    // that other functions do not get one.
     if (response.headers['x-baton-error'] === 'unknown-function') {
       const headers = [...sent.headers, [VOUCHER_HEADER, backend.keys.vouch(by)] as const];
       response = await options.sendTestCall(urls, { ...sent, headers });

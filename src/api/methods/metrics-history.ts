@@ -49,6 +49,7 @@ export const getMetricsHistory: Call<'getMetricsHistory'> = {
     const all: (readonly HistorySlot[])[] = [...byDataPlane.values(), ...unheard];
     const rows = own.map((fallback, at): api.MetricsPeriod => {
       const startMs = wallMs - lastAgoMs - (slots - 1 - at) * slotMs;
+      // A data plane that was lost had counts for this period. An undefined slot makes the period incomplete.
       const lost = startMs < lostUntilMs ? [undefined] : [];
       const merged = periodOf([...all.map((history) => history[at]), ...lost], slotMs);
       const period = merged.coverage !== 'complete' && fallback ? periodOf([fallback], slotMs) : merged;
@@ -74,7 +75,8 @@ function leadersSlots(
     slotMs === limits.metricsSlotMs && dataPlanes.length > 0 && dataPlanes.every(({ live }) => live);
   const histories = historiesOf(revisions.flatMap(({ id }) => leader.revisionActivity(id) ?? []));
   const series = RequestHistory.series(histories, nowMs);
-  // The first slot of a term also has the requests of the election, so it is not used.
+  // `known` is the number of recent slots that can be used. The first slot of a term also has the requests
+  // that arrived during the election, so it is left out.
   const known = isUsable ? Math.floor(leader.reconstruction().ageMs / slotMs) - 2 : 0;
   return Array.from({ length: slots }, (_slot, at) => {
     const back = slots - at;

@@ -22,8 +22,8 @@ import type { Call, CallContext } from './call.ts';
 import { flag, text } from './http-input.ts';
 
 /**
- * Upper bounds for the size of an encoded `Metrics` without its `waiting`, and of a history. They decide when
- * a page is full.
+ * Upper bounds for the encoded size of a `Metrics` message without its text `waiting`, and of the history in
+ * such a message. They decide when a page is full.
  */
 const METRICS_BYTES = 340;
 const HISTORY_BYTES = 37 * limits.metricsSlots;
@@ -72,6 +72,7 @@ export const listMetrics: Call<'listMetrics'> = {
     };
     const deadLetters = new Map(backend.calls.usage().rows.map((row) => [row.name, row.deadLetters.calls]));
     let [bytes, last] = [0, ''];
+    // `ranked` yields the functions in the requested order, starting after the page token.
     for (const rank of ranked(records, order === 'name' ? undefined : activities, pageToken ?? '')) {
       const isFull =
         rows.length === pageSize || rows.length === limits.metricsRows || bytes > limits.pageBytes;
@@ -107,6 +108,10 @@ async function selected(
   return [record];
 }
 
+/**
+ * Counts the functions in each state, and sums their requests. It covers all selected functions, not one
+ * page.
+ */
 function summaryOf(records: readonly FunctionRecord[], activities: Activities): api.MetricsSummary {
   const summary = { functions: records.length, failing: 0, waiting: 0, active: 0, idle: 0 };
   const sums = { rate: 0, requests: 0, errors: 0, abandoned: 0 };

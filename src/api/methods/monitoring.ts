@@ -26,6 +26,7 @@ export const listEvents: Call<'listEvents'> = {
   role: 'view',
   paged: ['rows'],
   http: [{ route: 'GET /v1/events', summary: 'Lists the leader’s events, oldest first', query: QUERY }],
+  // With `local`, the called replica returns only the events that it has. The leader collects them that way.
   isLocal: ({ local }) => local === true,
   async handle(request, context) {
     const { backend, by } = context;

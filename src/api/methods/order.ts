@@ -21,6 +21,7 @@ export const beginCommand: Call<'beginCommand'> = {
   }),
 };
 
+/** Cancels the deployment whose request id is `deploymentId`, unless it is already stored. */
 export const cancelDeployment: Call<'cancelDeployment'> = {
   role: 'deploy',
   action: 'deploy',
@@ -38,6 +39,10 @@ export const cancelDeployment: Call<'cancelDeployment'> = {
     ),
 };
 
+/**
+ * Records that a preview, a temporary copy of a project, is being deleted. A deployment of it that began
+ * earlier is then refused.
+ */
 export const closePreview: Call<'closePreview'> = {
   role: 'deploy',
   action: 'delete functions',

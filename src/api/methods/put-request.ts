@@ -25,7 +25,10 @@ export function putRequestOf(request: api.PutFunctionRequest, context: CallConte
   return withDeployedSecrets({ ...parsed, spec: { ...parsed.spec, sandbox } }, request.secrets, context);
 }
 
-/** Parses the request, without looking at its artifact or its secrets. */
+/**
+ * Parses the request, without looking at its artifact or its secrets. A canary, if there is one, moves the
+ * traffic to the new revision in steps.
+ */
 export function parsePutRequest(request: api.PutFunctionRequest, context: CallContext): PutRequest {
   const { by } = context;
   if (request.function === undefined)
@@ -62,20 +65,28 @@ export function parsePutRequest(request: api.PutFunctionRequest, context: CallCo
   };
 }
 
+/**
+ * Returns which of the keys that have defaults the document contains (`present`), and which of those the
+ * client lists as set by the user, copied from an exported file, or added by flags.
+ */
 function writtenKeysOf(
   document: Readonly<Record<string, unknown>>,
   { setKeys, addedKeys, copiedKeys }: api.PutFunctionRequest,
 ): PutRequest['written'] {
   const present = presentKeys(document);
-  // A later release may list further keys.
+  // A client of a later release may list further keys, which are dropped.
   const among = (list: api.SetKeys | undefined): readonly string[] | undefined =>
     list && present.filter((key) => list.keys.includes(key));
   return { present, set: among(setKeys), copied: among(copiedKeys), added: among(addedKeys) };
 }
 
-/** Checks that a token with a prefix may deploy under this name. */
+/**
+ * Checks that a token with a prefix, which limits it to the names that begin with that, may deploy under this
+ * name.
+ */
 function demandOwn({ by }: CallContext, name: FunctionName): void {
   reachedName(by, name);
-  // The prefix shop-- reaches shop--next, which would get the requests for the tag next of shop.
+  // A name such as shop--next would get the requests for the tag `next` of the function shop. So the token
+  // must also be allowed to access shop, and the prefix shop-- is not enough.
   reachedName(by, splitAddress(name)?.name ?? name);
 }

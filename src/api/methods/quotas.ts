@@ -13,6 +13,7 @@ import type { QuotaView } from '../server/quotas-backend.ts';
 import type { Call } from './call.ts';
 import { jsonBody } from './http-input.ts';
 
+/** The most names of functions that a row lists as waiting for room in the quota. */
 const MAX_WAITING = 20;
 
 export const listQuotas: Call<'listQuotas'> = {

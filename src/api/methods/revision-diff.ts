@@ -37,6 +37,8 @@ export const diffRevisions: Call<'diffRevisions'> = {
         hint: `list them with baton revisions ${name}`,
       });
     };
+    // The number 0 stands for an omitted revision. If `from` is still 0, there is no earlier one, and all
+    // keys are listed as new.
     const to = request.to || (revisions.at(-1)?.number ?? 0);
     const from = request.from || (revisions.findLast(({ number }) => number < to)?.number ?? 0);
     const [before, after] =

@@ -8,7 +8,9 @@ import { urlOfRoute } from '../resources/views/https-views.ts';
 import { pageOf } from '../resources/pages.ts';
 import type { Call } from './call.ts';
 
-/** An upper bound for the size of a row without its two copies of the route. */
+/**
+ * An upper bound for the size of a row without the route's text, which it has twice: as `route` and in `url`.
+ */
 const ROW_BYTES = 100;
 
 export const listRoutes: Call<'listRoutes'> = {
@@ -19,6 +21,8 @@ export const listRoutes: Call<'listRoutes'> = {
     const state = await backend.read();
     const { only } = request;
     const hosts = new Set(only?.hosts);
+    // A preview, a temporary copy of a project, asks `only` for the routes of its own functions and of some
+    // hosts.
     const isWanted = (name: string, route: HostRoute): boolean =>
       only === undefined || name.endsWith(`--${only.preview}`) || hosts.has(splitRoute(route).host);
     const all = state

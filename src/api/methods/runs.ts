@@ -2,6 +2,8 @@
  * The API calls for runs, which are one-off commands in a new sandbox of a function, and for restarting a
  * function. The calls that read, list and stop runs also serve release commands, which a deployment starts.
  * Each export is the record of one call (see call.ts).
+ *
+ * An attached run has a client that reads its output and sends its input. A detached one has none.
  */
 import { z } from 'zod';
 import type { TaskRequest, TerminalSize } from '../../core/model/task.ts';
@@ -93,6 +95,7 @@ function check({
 const sizeOf = (size: api.TerminalSize | undefined): TerminalSize | undefined =>
   size && { columns: Math.min(size.columns, MAX_CELLS), rows: Math.min(size.rows, MAX_CELLS) };
 
+/** Returns the fields that identify a run and its caller to the worker. */
 function about({ name, id }: Pick<api.ReadRunRequest, 'name' | 'id'>, by: ApiToken): TaskRequest {
   return { sandbox: sandboxId(id, 'id'), function: reachedName(by, name), token: by.name };
 }
@@ -167,6 +170,7 @@ export const stopRun: Call<'stopRun'> = {
   ],
   async handle({ id, force }, { backend, by }) {
     const stopped = await backend.runs.stop(sandboxId(id, 'id'), force, by);
+    // The result is only the function's name if the leader has no record of the release command.
     return typeof stopped === 'string'
       ? unknownRun({ id, function: stopped, worker: '', kind: 'release' })
       : runView(stopped, by);

@@ -32,13 +32,14 @@ export async function withDeployedSecrets(
   ]);
   const before = nextSecrets((await backend.read()).tables.secrets.of(deployment.name));
   const values = inputs.map((input) => valueOf(input, findSecret(before, input.key)));
+  // Secrets are stored encrypted, so the cluster's key for that must exist first.
   await backend.secrets.keys.ensure(deployment.requestId, () => keysOfReplicas(context), by);
   return { ...deployment, secrets: values };
 }
 
 /**
- * Returns the values of another function's secrets, for a copy. The token must reach that function, and could
- * then read its secrets anyway by deploying it.
+ * Returns the values of another function's secrets, for a copy. The token must be allowed to access that
+ * function. The copy gives it no new right, because it could read those secrets by deploying the function.
  */
 export function copiesOf(
   { from, keys }: api.SecretsCopy,
@@ -69,8 +70,9 @@ export function checkedInputs(secrets: readonly api.SecretInput[]): api.SecretIn
 }
 
 /**
- * Returns the value to store. A secret that was a file stays one unless the input sets `asFile`, because the
- * function expects a path.
+ * Returns the value to store. A secret with `asFile` reaches the function as a file, whose path is in the
+ * variable. A secret that was a file stays one unless the input sets `asFile`, because the function expects a
+ * path.
  */
 export function valueOf(input: api.SecretInput, earlier: Secret | undefined): SecretValue {
   const { key, value, asFile = earlier?.asFile ?? false } = input;

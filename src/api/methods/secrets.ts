@@ -168,6 +168,7 @@ export const listSecrets: Call<'listSecrets'> = {
   },
 };
 
+/** Returns which key protects the secrets, and which keys each replica has in its key file. */
 export const getSecretsKey: Call<'getSecretsKey'> = {
   role: 'operate',
   action: 'read the key ids',
@@ -184,6 +185,7 @@ export const getSecretsKey: Call<'getSecretsKey'> = {
   },
 };
 
+/** Returns the ids of the keys that the called replica has. `keysOfReplicas` calls it on each replica. */
 export const getReplicaKeys: Call<'getReplicaKeys'> = {
   role: 'operate',
   action: 'read the key ids',
@@ -217,6 +219,7 @@ export const rotateSecretsKey: Call<'rotateSecretsKey'> = {
   },
 };
 
+/** Sets and removes secrets of one function, and builds the reply of `setSecrets` and `deleteSecret`. */
 async function change(
   {
     requestId,
@@ -231,7 +234,8 @@ async function change(
   const id = parseRequestId(requestId, by);
   const state = await backend.read();
   const stored = state.tables.secrets.of(name);
-  // A staged change does not decide the form of a value that takes effect now.
+  // A secret inherits `asFile` from the first match in `before`. So a staged change looks at the staged
+  // values first, and an immediate one at the live values.
   const before = stage ? [...nextSecrets(stored), ...stored.live] : [...stored.live, ...nextSecrets(stored)];
   const set = inputs.map((input) => valueOf(input, findSecret(before, input.key)));
   const request = { name, set, remove, requestId: id, stage, trial, begunAt };

@@ -1,7 +1,7 @@
 /**
- * The API calls for named tokens, which give access to the API with a role, and optionally only to functions
- * with a prefix. The cluster stores only the hash of a token's secret. Each export is the record of one call
- * (see call.ts).
+ * The API calls for named tokens. A token gives access to the API with a role (`view`, `deploy` or
+ * `operate`), and optionally only to the functions whose names begin with a prefix. The cluster stores only
+ * the hash of a token's secret. Each export is the record of one call (see call.ts).
  */
 import { z } from 'zod';
 import { ROLES, type ApiToken } from '../../core/model/cluster/token.ts';

@@ -78,6 +78,7 @@ export const getDrain: Call<'getDrain'> = {
   handle: ({ worker }, { backend, by }) => shownTo(by, backend.drainOf(workerId(worker))),
 };
 
+/** Makes the cluster forget workers and data planes that are gone for good. */
 export const forgetProcesses: Call<'forgetProcesses'> = {
   role: 'operate',
   action: 'forget workers and data planes',
@@ -87,6 +88,7 @@ export const forgetProcesses: Call<'forgetProcesses'> = {
   handle: async ({ ids }, { backend }) => ({ ids: await backend.forget(ids) }),
 };
 
+/** Adds an event for a process that was restarted because it did not respond. */
 export const noteHang: Call<'noteHang'> = {
   role: 'operate',
   action: 'report hung processes',
@@ -94,14 +96,17 @@ export const noteHang: Call<'noteHang'> = {
   audit: false,
   http: [],
   handle(request, { backend, by }) {
-    // The ids of all processes have the same form.
+    // The ids of all processes have the same form, so the parser for workers fits any.
     const id = workerId(request.id, 'id');
     backend.addEvent('process-hung', id, `${id} did not respond, and was restarted`, by);
     return {};
   },
 };
 
-/** Hides the drain's reasons for waiting from a token with a prefix, because they name functions. */
+/**
+ * Hides the drain's reasons for waiting from a token that is limited to some functions, because they name
+ * functions.
+ */
 function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
   return by.prefix === '' ? drain : { ...drain, waiting: [] };
 }

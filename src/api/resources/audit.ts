@@ -8,6 +8,7 @@ import { limits } from '../../lib/limits.ts';
 import { invalidField } from './invalid.ts';
 
 const COMMIT = /^(?:[\da-f]{7,64})?$/;
+/** The longest name of a token, in bytes. */
 const NAME_BYTES = 64;
 const ELLIPSIS = '…';
 /** The last time that a `Date` can hold. */
@@ -53,7 +54,7 @@ export function demandValidRecord({ wallMs, token, action, object, detail }: Aud
     throw invalidField('audit', 'a record is out of range', 'send one entry of a backup');
 }
 
-/** Cuts the text to a size in UTF-8. */
+/** Shortens the text to at most `bytes` bytes of UTF-8, and marks a cut with an ellipsis. */
 export function clipped(text: string, bytes: number): string {
   if (Buffer.byteLength(text) <= bytes) return text;
   const room = new Uint8Array(bytes - Buffer.byteLength(ELLIPSIS));

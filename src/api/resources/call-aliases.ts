@@ -1,8 +1,9 @@
 /**
- * Hides the ids of asynchronous calls from `view` tokens. An id is the function's uid and a random part, and
- * its holder can read the call's result at a data plane. So service.ts replaces each id in a reply to such a
- * token by an alias (ADR 37). An alias is the id with its random part encrypted, and written in the letters g
- * to v. Only the API can resolve it.
+ * Hides the ids of asynchronous calls from tokens with the role `view`. An id is the function's uid (its
+ * number, in base 36) and a random part, and its holder can read the call's result at a data plane. So
+ * service.ts replaces each id in a reply to such a token by an alias (ADR 37). An alias is the id with its
+ * random part encrypted, and written in the letters g to v instead of hexadecimal digits. Only the API can
+ * resolve it.
  */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 
@@ -14,7 +15,7 @@ const ALIAS = /^([0-9a-z]{1,11})-([g-v]{32})(?![g-v])/;
  * `\n`.
  */
 const DISTINCT_UID_CHARS = 8;
-/** One block of random bits needs neither a mode nor padding. */
+/** The random part is exactly one AES block, so it needs neither a chaining mode nor padding. */
 const CIPHER = 'aes-256-ecb';
 
 export class CallAliases {

@@ -45,6 +45,11 @@ export function planOf(
   return { steps, stepMs: stepMs ?? DEFAULT_STEP_MS };
 }
 
+/**
+ * Returns the field `canary` of a reply, if the function has one. While it runs, the field compares the new
+ * revision's requests with those of the baseline, the revision that it replaces. `laggards` are the data
+ * planes that have not confirmed the present shares of traffic.
+ */
 export function canaryView(record: FunctionRecord, leader: LeaderState): { canary?: api.Canary } {
   const { uid, canary } = record;
   if (canary === undefined) return {};

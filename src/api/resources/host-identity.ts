@@ -13,7 +13,7 @@ import { invalidField } from './invalid.ts';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const NAME_CHARS = 253;
-/** Resolvers read such a last label as part of an IPv4 address: 127.1 is 127.0.0.1. */
+/** Matches a last label that makes resolvers read the name as an IPv4 address: 127.1 is 127.0.0.1. */
 const NUMBER = /^(\d+|0x[0-9a-f]*)$/;
 /**
  * Matches unspecified, multicast, broadcast and link-local addresses, and IPv4 addresses in the form of IPv6.
@@ -48,7 +48,7 @@ export function hostAddress(text: string, path: string): string {
     if (NO_HOST.test(address)) throw invalid('is not the address of one host');
     return address;
   }
-  // Lower-casing would turn some other letters into ASCII ones.
+  // Only ASCII is accepted, because lower-casing would turn some other letters into ASCII ones.
   const name = /^[ -~]*$/.test(text) ? text.toLowerCase().replace(/\.$/, '') : '';
   if (!isName(name)) throw invalid('is not a DNS name or an IP address');
   if (`.${name}`.endsWith(`.${DEFAULT_DOMAIN}`)) throw invalid('is in the domain of functions');
@@ -63,7 +63,7 @@ export function publicAddressField(text: string | undefined, path: string): { pu
   return text === undefined ? {} : { publicAddress: hostAddress(text, path) };
 }
 
-/** Validates a further name of a certificate, which may begin with `*.`. */
+/** Validates an additional name for a certificate, which may begin with `*.`. */
 export function certificateName(text: string, path: string): string {
   return text.startsWith('*.') && isIP(text.slice(2)) === 0
     ? `*.${hostAddress(text.slice(2), path)}`

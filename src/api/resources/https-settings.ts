@@ -1,6 +1,9 @@
 /**
  * Parses two inputs for HTTPS (docs/functions/domains.md#https): the function setting `hsts`, for
  * settings.ts, and the options of `baton https enable`, for the API call `enableHttps`.
+ *
+ * `hsts` sets the header Strict-Transport-Security. The options describe an account at an ACME authority,
+ * such as Let's Encrypt, whose API is identified by the URL of its directory.
  */
 import { isIP } from 'node:net';
 import { z } from 'zod';
@@ -32,6 +35,7 @@ function secondsOf(written: unknown): unknown {
 
 const flag = z.preprocess(truthOf, z.boolean('write true or false')).optional();
 
+/** The schema of `hsts` as a map. `hsts` below also accepts true, false and a time. */
 export const hstsRule: z.ZodType<Hsts> = z
   .strictObject({
     maxAge: z.preprocess(secondsOf, z.int(HSTS_HINT).min(0).max(MAX_AGE_SECONDS)).default(YEAR_SECONDS),
@@ -64,7 +68,8 @@ export function enableRequestOf(
   present: string = LETS_ENCRYPT,
 ): EnableRequest {
   const { email, eabKeyId, eabHmacKey } = request;
-  // A forgotten flag must not replace all certificates, and publish their names.
+  // A forgotten `--directory` must not switch the cluster to Let's Encrypt. That would replace all
+  // certificates, and publish their names.
   if (request.directory === '' && present !== LETS_ENCRYPT)
     throw invalidField(
       'directory',
@@ -94,6 +99,7 @@ export function enableRequestOf(
       `not up to ${limits.chainBytes / 1_024} KiB of PEM certificates`,
       'pass the root that verifies the directory',
     );
+  // Some authorities require an external account binding (EAB), which ties the ACME account to a customer.
   if ((eabKeyId === '') !== (eabHmacKey === '') || eabKeyId.length > MAX_TEXT_CHARS)
     throw invalidField(
       'eabKeyId',
@@ -113,6 +119,7 @@ export function enableRequestOf(
   };
 }
 
+/** Returns the name server for the DNS check as IP:PORT, or an empty text if none is given. */
 function resolverOf(text: string): string {
   if (text === '') return '';
   const { host, port } =

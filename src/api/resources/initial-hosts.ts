@@ -1,6 +1,7 @@
 /**
- * Validates the request of `InitHosts`, the call that creates a cluster's table of hosts, with its authority
- * and its credentials. Errors never quote a secret.
+ * Validates the request of `InitHosts`, the call that creates a cluster's table of the hosts that `baton
+ * host` manages. The request also has the cluster's certificate authority, and its tokens and NATS passwords.
+ * Errors never quote a secret.
  */
 import { keyHashesOf } from '../../core/model/cluster/host.ts';
 import { limits } from '../../lib/limits.ts';
@@ -17,6 +18,7 @@ import { invalidField } from './invalid.ts';
 import { hashOfHostSecret } from './credentials/join-token.ts';
 
 const DAY_MS = 86_400_000;
+/** The default lifetime of the certificates that the authority issues. */
 const DEFAULT_LIFETIME_MS = 90 * DAY_MS;
 
 /** Validates a secret, which may have only characters that configuration files and nats.conf accept. */

@@ -27,7 +27,8 @@ export function bytesOf<Row>(type: MessageType<Row>, row: Row): number {
 }
 
 /**
- * Whether the client asks for pages. One that does not would not notice a page token, so it gets all rows.
+ * Whether the client asks for pages. A client that does not would ignore `nextPageToken` and miss rows, so it
+ * gets all rows at once.
  */
 export const wantsPages = ({ pageSize, pageToken }: PageRequest): boolean =>
   (pageSize ?? pageToken) !== undefined;

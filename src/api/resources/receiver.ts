@@ -10,6 +10,7 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 import type { NewReceiver } from '../server/upkeep-backend.ts';
 import { invalidField } from './invalid.ts';
 
+/** The default of `afterMs`, the time for which a problem must last before it is sent. */
 const DEFAULT_AFTER_MS = 60_000;
 const RANGE_MS = { least: 1_000, most: 86_400_000 } as const;
 const ALERTMANAGER_PATH = '/api/v2/alerts';
@@ -57,6 +58,10 @@ function parseUrl(text: string): URL {
   );
 }
 
+/**
+ * Chooses the format of the messages: the requested one, else the one that the URL suggests, else the stored
+ * one.
+ */
 function formatOf(
   { format, afterMs, heartbeatMs }: Request,
   { hostname, pathname }: URL,
@@ -74,6 +79,8 @@ function formatOf(
     if (hostname === 'hooks.slack.com') return 'slack';
     // Discord also has an endpoint for Slack's format.
     if (/(^|\.)discord(app)?\.com$/.test(hostname)) return pathname.endsWith('/slack') ? 'slack' : 'discord';
+    // `afterMs` has no meaning for a heartbeat, so giving it turns a stored heartbeat into an ordinary
+    // receiver.
     return stored === 'heartbeat' && afterMs !== undefined ? 'json' : stored;
   }
   const known = ALERT_FORMATS.find((one) => one === format);

@@ -15,14 +15,15 @@ const MISTAKES: readonly (readonly [pattern: RegExp, warning: string])[] = [
   [/^(["']).*\1$/, 'is in quotes, which are part of the value'],
   [/^\s+\S.*\s*$|^\S.*\s+$/, 'begins or ends with a space or a line break, which is part of the value'],
 ];
-/** Longer values are not checked: they are files in all but name. */
+/** Longer values are not checked for mistakes, because they are in effect the contents of files. */
 const MAX_CHECKED_BYTES = 1_024;
 /** Matches a short word or number, which may also occur in ordinary text. */
 const ORDINARY = /^(?:\w{1,7}|[a-z]{1,12})$/;
 
 /**
  * Returns the warnings for the secrets that a request sets and removes.
- * @param before the live and staged secrets. The first with a key is the one that the change replaces
+ * @param before the secrets in effect, and those staged for the next deployment. The first with a given name
+ * is the one that the change replaces
  * @param record is undefined if the function is not deployed
  */
 export function secretWarnings(
@@ -44,6 +45,10 @@ export function secretWarnings(
   ];
 }
 
+/**
+ * Warns if a new secret's name differs from another only in case, or a secret changes its form or becomes
+ * empty.
+ */
 function replacementWarning(
   { key, asFile, value }: SecretValue,
   before: readonly Secret[],
@@ -60,6 +65,7 @@ function replacementWarning(
   return value.length === 0 && earlier.bytes > 0 ? 'had a value, and is now empty' : undefined;
 }
 
+/** Warns of a value that looks like a mistake, or that logs cannot mask well. */
 function valueWarning({ key, asFile, value }: SecretValue): string | undefined {
   if (value.length > MAX_CHECKED_BYTES) return undefined;
   const text = Buffer.from(value).toString();

@@ -19,6 +19,10 @@ import { parseReceiver } from './receiver.ts';
 import { keysOfReplicas } from './replica-keys.ts';
 import { parseRequestId } from './request-id.ts';
 
+/**
+ * Returns the context of a change. `ensureKey` makes sure that the cluster has a key, because a receiver's
+ * URL and a bucket's credentials are stored encrypted.
+ */
 export function upkeepChange(request: { readonly requestId: string }, context: CallContext): UpkeepChange {
   const { backend, by } = context;
   const requestId = parseRequestId(request.requestId, by);
@@ -30,7 +34,8 @@ export function upkeepChange(request: { readonly requestId: string }, context: C
 }
 
 /**
- * Validates an entry, which must have one paused receiver or a paused schedule, and returns that.
+ * Validates an entry of a backup, and returns its receiver or its schedule. It must have exactly one of them,
+ * and that must be paused, because a restored one stays inactive until an operator resumes it.
  * @throws BatonError `invalid-argument`
  */
 export function parseUpkeepEntry(edit: UpkeepEdit): Receiver | BackupSchedule {

@@ -16,7 +16,9 @@ import { isLoopbackHost } from './origins.ts';
 export interface AccessTokens {
   /** The token that has all rights on the API. If it is undefined, callers need no token. */
   readonly api: string | undefined;
+  /** The token with which replicas call each other. */
   readonly replica: string;
+  /** The token with which workers download artifacts. */
   readonly worker: string;
 }
 
@@ -53,7 +55,8 @@ export function demandApi(
     });
   }
   if (isSecret(given)) return given;
-  // BATON_TOKEN may be set for another cluster. That does no harm to one that has no tokens at all.
+  // A cluster that has no tokens at all ignores a wrong one, because BATON_TOKEN may be set for another
+  // cluster.
   if (tokens.api === undefined && !named.hasAny()) return undefined;
   throw unauthorized();
 }
@@ -66,8 +69,9 @@ export function demandApi(
 export function demandNamed(authorization: string | undefined, tokens: AccessTokens): string {
   const given = bearer(authorization);
   if (given === '') throw unauthorized();
-  // A configured token may have the form of a named one. The leader would accept it in a forwarded call,
-  // which has a replica's certificate.
+  // A configured token may have the form of a named one, and must be refused here. Otherwise this replica
+  // would forward the call with its own certificate, and the leader would accept the token with all its
+  // rights.
   const isConfigured = [tokens.api ?? '', tokens.replica, tokens.worker].some((one) =>
     sameSecret(given, one),
   );

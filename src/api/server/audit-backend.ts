@@ -5,8 +5,11 @@
 import type { AuditedChange } from '../../core/model/cluster/audit.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 
+/**
+ * A running mutation, an API call with a request id, whose audit record travels in its command to Raft's log.
+ */
 export interface AuditedCall {
-  /** Whether a command has carried the record. */
+  /** Whether a command with the record has been proposed, so that it need not be added afterwards. */
   isProposed(): boolean;
   end(): void;
 }

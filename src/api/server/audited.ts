@@ -5,6 +5,9 @@
  *
  * The row of a mutation is prepared before the handler runs, so that its command carries the row into the
  * log. For other calls, the row is added afterwards.
+ *
+ * The audit list is the cluster's record of who changed what. A mutation is a call with a request id, and its
+ * command is the entry that it writes to Raft's log.
  */
 import type { AuditedChange } from '../../core/model/cluster/audit.ts';
 import { limits } from '../../lib/limits.ts';
@@ -39,8 +42,10 @@ export async function handleAudited(
   const call = id && expected && backend.audit.begin(id, expected);
   try {
     const reply = await handle(request, context);
+    // No row is added if the command has carried it, or if nothing changed.
     const isNew = call?.isProposed() !== true && (reply as Fields)['unchanged'] !== true;
-    // After a transfer of leadership, the new leader gets the call too.
+    // After a transfer of leadership this replica no longer leads, and adds no row. The new leader gets the
+    // call too.
     const change = isNew && backend.leader().kind === 'self' && changeOf(method, request, reply, by.name);
     if (change) await backend.audit.add(change, isRepeated);
     return reply;

@@ -39,11 +39,12 @@ export interface QueueView extends QueueState {
 export interface CallQuery {
   /** The function whose calls to list, or undefined for all functions. */
   readonly uid: FunctionUid | undefined;
+  /** Whether to list only dead letters. */
   readonly isFailed: boolean;
   readonly limit: number;
   /**
-   * The cursor before which to list, which selects only ended calls. With 0, the list starts with the open
-   * ones.
+   * The cursor from the previous page. Only ended calls before it are then listed. With 0, the list starts
+   * with the open calls.
    */
   readonly before: number;
   /** Only the calls of functions whose names begin with this are listed. */
@@ -105,7 +106,7 @@ export interface CallsBackend {
   purge(fn: FunctionRecord, scope: PurgeScope): Promise<Purged>;
   /**
    * Queues a dead letter again.
-   * @throws BatonError `conflict` if the call is none; `no-capacity`
+   * @throws BatonError `conflict` if the call is no dead letter; `no-capacity`
    */
   retry(id: CallId): Promise<CallHead>;
   /**

@@ -31,8 +31,9 @@ export class Forwarder {
 
   readonly forward: Forward = (member, method, request, timeoutMs, secret) => {
     const channel = this.#channelTo(member);
-    // A caller's named token is passed on. Otherwise a call between replicas has `tokens.replica`, and any
-    // other call the channel's `tokens.api`.
+    // If the caller has a named token (one that the cluster stores), `secret` is that token, and is passed
+    // on. Otherwise a call between replicas is sent with `tokens.replica`, and any other with the channel's
+    // `tokens.api`.
     const token = secret ?? (callOf(method).isBetweenReplicas ? this.#tokens.replica : undefined);
     return channel.call(method, request as never, timeoutMs, token).catch((error: unknown) => {
       if (isBatonError(error, 'disconnected')) this.#examine(member.grpc);
@@ -56,8 +57,9 @@ export class Forwarder {
   }
 
   /**
-   * Makes a separate handshake, in which the identity logs any problem with the certificate. gRPC's error
-   * does not name such a problem.
+   * Makes a separate TLS handshake with a replica that cannot be reached, because gRPC's error does not name
+   * a problem with the certificate. The result is not used: `Identity` logs any such problem during the
+   * handshake.
    */
   #examine(address: string): void {
     const nowMs = performance.now();

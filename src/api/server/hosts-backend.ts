@@ -13,7 +13,9 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 
 export interface Credentials {
   readonly tokens: api.ClusterTokens;
+  /** The password of NATS' system account. */
   readonly systemPassword: string;
+  /** The password with which the NATS servers connect to each other. */
   readonly routePassword: string;
   /** The keys for secrets, in hexadecimal, newest first. */
   readonly secretsKeys: readonly string[];
@@ -29,13 +31,15 @@ export interface InitialHosts {
   readonly authority: AuthorityText;
   readonly credentials: Credentials;
   readonly certificateLifetimeMs: number;
+  /** The additional names in the certificates of the API. */
   readonly apiNames: readonly string[];
+  /** The additional names in the certificates that data planes present to callers. */
   readonly callerNames: readonly string[];
   readonly hosts: readonly InitialHost[];
 }
 
 export interface JoinRequest extends Applicant {
-  /** The join token. It is not validated yet, because a repeated join ignores it. */
+  /** The join token, which admits a new host. It is not validated yet, because a repeated join ignores it. */
   readonly token: string;
   readonly isDryRun: boolean;
   /** The public keys of the host's processes, which are undefined only in a dry run. */
@@ -72,6 +76,10 @@ export interface HostsBackend {
   /** Returns the hosts' problems for `baton status`. It does not throw in a cluster without hosts. */
   problems(): api.Problem[];
   remove(address: string, isForced: boolean, by: ApiToken): Promise<api.HostProgress>;
+  /**
+   * Returns the progress of a removal. The removed host identifies it by a receipt, because its secret is
+   * revoked.
+   */
   removal(receipt: string): api.HostProgress;
   change(secretHash: string, action: HostAction, isForced: boolean): Promise<api.HostProgress>;
   /**

@@ -27,7 +27,8 @@ export async function readJson(
     chunks.push(chunk);
   }
   if (bytes === 0 && !required) return undefined;
-  // A browser needs a CORS preflight before another site's page may send this content type.
+  // Requiring this content type keeps other sites' pages out: a browser sends it for them only after a CORS
+  // preflight.
   if (!(request.headers['content-type'] ?? '').startsWith('application/json'))
     throw invalidField('content-type', 'send application/json', 'curl -H "content-type: application/json"');
   try {

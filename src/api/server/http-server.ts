@@ -42,7 +42,10 @@ import { isFromOtherPage, sendPreflight, shareWithReplicas } from './origins.ts'
 import type { ApiService } from './service.ts';
 import type { ProcessFacts } from '../../core/model/messages/process-info.ts';
 
-/** An upload without a length goes to another replica unless this one has room for this size. */
+/**
+ * The size that is assumed for an upload without a length. If this replica has no room for it, the upload is
+ * relayed to another.
+ */
 const ASSUMED_UPLOAD_BYTES = 67_108_864;
 
 const CLOSE_GRACE_MS = 2_000;
@@ -163,6 +166,7 @@ export class HttpServer {
     const isAnonymous = this.#admit(call);
     if (path.startsWith('/internal/')) return this.#internal(call);
     demandLoopbackHost(request.headers.host, tokens);
+    // An API without a token must refuse other web pages. A dashboard that a replica has served is allowed.
     const isAllowed = tokens.api !== undefined || isReplicasPage;
     if (!isAllowed && isFromOtherPage(request.headers)) throw otherPageRefused();
     if (isDashboardRequest(request, path))
@@ -174,6 +178,7 @@ export class HttpServer {
     const secret = isAnonymous
       ? demandNamed(authorization, tokens)
       : demandApi(authorization, tokens, this.#backend.tokens);
+    // A token with a prefix gets only the metrics of the functions whose names begin with that.
     const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
     if (isRead && path === '/metrics') {
       const text =
@@ -249,6 +254,7 @@ export class HttpServer {
     sendJson(response, 200, responseOf(route, reply as Record<string, unknown>));
   }
 
+  /** Responds to `/readyz`. With `?joined`, the replica must also know a leader and have a vote. */
   #ready(response: ServerResponse, mustHaveJoined: boolean): void {
     const isOpen = this.#backend.isReady();
     const reason =
@@ -274,6 +280,7 @@ export class HttpServer {
         throw new BatonError('invalid-argument', 'source: not a replica of this cluster', {
           fields: { path: 'source' },
         });
+      // Both actions fetch the artifact from `source`. `hold` stores it here, and `replicate` on a majority.
       if (action['action'] === 'hold') await this.#backend.holdArtifact(wanted, source);
       else if (action['action'] === 'replicate') await this.#backend.replicateArtifact(wanted, source);
       else throw new BatonError('not-found', 'no such action');

@@ -11,6 +11,7 @@ import { withoutUnknown } from '../resources/plain.ts';
 
 export const JSON_LINES = 'application/x-ndjson';
 
+/** Starts the call. The signal aborts when the response closes. */
 type Open = (closed: AbortSignal) => AsyncGenerator;
 
 export async function sendDownload(response: ServerResponse, open: Open): Promise<void> {

@@ -49,8 +49,8 @@ const KINDS = [
 ];
 
 /**
- * The time for which the series are reused, per worker. A status reads every worker, so frequent scrapes
- * would otherwise take a large cluster's leader much time.
+ * The time for which the series are reused, per worker. Computing the status reads every worker, so frequent
+ * scrapes would otherwise cost the leader of a large cluster much time.
  */
 const REUSE_MS_PER_WORKER = 1;
 /** With more workers than this, a new leader omits the series until it has reconstructed its state. */
@@ -58,7 +58,7 @@ const SMALL_FLEET = 500;
 /** A new leader learns the number of its workers within this time. */
 const FLEET_KNOWN_MS = 250;
 /**
- * The series return after this time in any case, because a longer reconstruction may be stuck, and then
+ * The longest time for which a new leader omits the series. A longer reconstruction may be stuck, and then
  * alerts are needed.
  */
 const MAX_ABSENCE_MS = 15_000;
@@ -68,6 +68,7 @@ const MAX_ABSENCE_MS = 15_000;
  */
 export class StatusSeries {
   readonly #service: Pick<ApiService, 'call'>;
+  /** The last result, with the term and the age of the term at which it was computed. */
   #last = { text: '', ageMs: 0, term: 0 };
 
   constructor(service: Pick<ApiService, 'call'>) {

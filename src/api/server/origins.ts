@@ -29,14 +29,15 @@ export function isFromOtherPage(headers: IncomingHttpHeaders): boolean {
   // Browsers send no Origin for images and scripts.
   if (origin === undefined)
     return (site === 'cross-site' || site === 'same-site') && headers['sec-fetch-dest'] !== 'document';
-  // A reverse proxy may have replaced the Host.
+  // The browser reports the same origin, and the page is on loopback. `Host` may still differ, because a
+  // reverse proxy may have replaced it.
   if (site === 'same-origin' && isLoopbackHost(hostOf(origin))) return false;
   return hostOf(origin) !== hostOf(host);
 }
 
 /**
  * Sets the CORS headers for a dashboard that another replica has served. That page can then call this
- * replica, and so outlives its own.
+ * replica, and so keeps working when the replica that served it is down.
  * @returns whether the request comes from a page of a replica
  */
 export function shareWithReplicas(

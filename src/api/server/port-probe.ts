@@ -1,7 +1,8 @@
 /**
- * The leader's check that the other hosts can reach the ports of a host that asks to join. That host sends a
- * nonce on each of its ports, which also shows that the address leads to it. The check sends nothing, and
- * reveals only whether the nonce arrived.
+ * The leader's check that the other hosts can reach the ports of a host that asks to join. That host has put
+ * a nonce, a random text, into its request, and sends it to whoever connects to one of its ports. Receiving
+ * the nonce also shows that the address leads to that host. The check sends no data, and reveals only whether
+ * the nonce arrived.
  */
 import { connectTo } from '../../tls/connect.ts';
 

@@ -31,8 +31,8 @@ export const protoFile = (): string => join(installationRoot(), FILE);
 
 /**
  * Returns the compiler's descriptors of the API and the health service, for reflection. `npm run proto`
- * writes them. Those that protobufjs derives from the source misname the entries of maps, which strict
- * clients such as grpcurl reject.
+ * writes them to a file. protobufjs could derive descriptors from the source, but it misnames the entries of
+ * maps, which strict clients such as grpcurl reject.
  */
 export function fileDescriptors(): Buffer[] {
   // A FileDescriptorSet has one repeated field.

@@ -8,7 +8,7 @@ import type { ApiToken } from '../../core/model/cluster/token.ts';
 
 export interface QuotaView extends Quota {
   readonly used: Required<QuotaLimits>;
-  /** The amounts that the functions and their minimums reserve. */
+  /** The amounts that the functions reserve, including for their minimum numbers of sandboxes. */
   readonly reserved: QuotaLimits;
   /** The functions that wait for a sandbox because of this quota. */
   readonly waiting: readonly string[];

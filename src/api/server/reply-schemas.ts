@@ -35,6 +35,7 @@ export class ReplySchemas {
   readonly components: Record<string, object> = {};
   readonly #root = new protobuf.Root().loadSync(protoFile(), { alternateCommentMode: true }).resolveAll();
 
+  /** Returns the schema of a route's response. */
   of({ calls, rows }: Route): object {
     const method = this.#root.lookup(`${SERVICE}.${calls.charAt(0).toUpperCase()}${calls.slice(1)}`);
     assert(
@@ -53,6 +54,7 @@ export class ReplySchemas {
       const fields = type.fieldsArray;
       const properties: Record<string, object> = {};
       const required = fields.filter(isAlwaysSent).map((field) => field.name);
+      // The component is registered before its fields are visited, so that a message may refer to itself.
       this.components[name] = { type: 'object', ...descriptionOf(type), required, properties };
       for (const field of fields) properties[field.name] = { ...this.#field(field), ...descriptionOf(field) };
     }

@@ -18,7 +18,9 @@ export interface RequestPage {
    * The cursors for the next query. They include those of data planes that a new leader does not know yet.
    */
   readonly cursors: readonly RequestCursor[];
+  /** The ids of the data planes that did not respond. */
   readonly unanswered: readonly string[];
+  /** Whether more records matched than the query's limit. */
   readonly truncated: boolean;
   /** The time since which all responding data planes have complete records, or 0 if that is unknown. */
   readonly completeSinceMs: number;

@@ -17,6 +17,7 @@ export interface RunRequest {
   /** The number of the revision, or undefined for the one with the most traffic. */
   readonly revision: number | undefined;
   readonly timeoutMs: number;
+  /** Whether a client reads the command's output and sends its input. */
   readonly isAttached: boolean;
   readonly terminal: TerminalSize | undefined;
   /** The value of the variable TERM, for a terminal. */
@@ -28,6 +29,7 @@ export interface StartedRun {
   readonly worker: WorkerId;
 }
 
+/** The release command that has started, or the reason why it cannot start yet. */
 export type ReleaseStart = StartedRun | { readonly waitsFor: string };
 
 export interface RunsBackend {
@@ -40,8 +42,8 @@ export interface RunsBackend {
   /** Lists the commands of one function, or without `name` of all. */
   list(name: FunctionName | undefined): Promise<readonly RunRow[]>;
   /**
-   * Stops a command, and returns its row. If an earlier leader has lost it, only the name of its function is
-   * returned.
+   * Stops a command, and returns its row. If this leader has no row because an earlier leader lost the
+   * command, only the name of its function is returned.
    */
   stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName>;
   /** Replaces a function's sandboxes, and returns their number. */

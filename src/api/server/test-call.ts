@@ -1,6 +1,7 @@
 /**
- * Sends the HTTP request of a test call from a replica to a data plane, and reads the beginning of its
- * response. The API call `invokeFunction` (invoke.ts) uses it.
+ * Sends a test call, which is an HTTP request to a function that a user makes in the dashboard, from a
+ * replica to a data plane. It reads the beginning of the response. The API call `invokeFunction` (invoke.ts)
+ * uses it.
  */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -45,7 +46,7 @@ function responseOf(
     method,
     signal,
     path: target,
-    // Node sends a list as it is, and adds no `Host` to it.
+    // Node sends headers that are given as a list as they are, and adds no `Host`.
     headers: ['host', new URL(url).host, ...headers.flat(), ...length],
     agent: false,
     maxHeaderSize: limits.requestHeaderBytes,

@@ -11,7 +11,10 @@ import type * as api from '../../wire/gen/baton/api/v1/api.ts';
 export interface UpkeepChange {
   readonly requestId: RequestId;
   readonly by: ApiToken;
-  /** Creates the first data key if there is none. */
+  /**
+   * Creates the cluster's first data key, with which URLs and credentials are stored encrypted, if there is
+   * none.
+   */
   readonly ensureKey: () => Promise<void>;
 }
 
@@ -40,6 +43,7 @@ export interface AlertsBackend {
    * @throws BatonError `io` if the receiver does not accept it
    */
   test(name: string): Promise<api.AlertReceiver>;
+  /** Resumes the receivers that a restore has left paused. */
   resume(change: UpkeepChange): Promise<void>;
   /** Restores a receiver from a backup. A present one of the same name is left as it is. */
   restore(receiver: Receiver, change: UpkeepChange): Promise<void>;
@@ -52,6 +56,7 @@ export interface ScheduleBackend {
   /** Stores the schedule once its first backup is verified. Omitted fields keep their stored values. */
   enable(request: api.EnableBackupsRequest, change: UpkeepChange): Promise<api.RunBackupReply>;
   run(change: UpkeepChange): Promise<api.RunBackupReply>;
+  /** Makes a backup, and resumes a schedule that a restore has left paused. */
   resume(change: UpkeepChange): Promise<api.RunBackupReply>;
   disable(change: UpkeepChange): Promise<void>;
   /** Records that a client has received a whole backup. */

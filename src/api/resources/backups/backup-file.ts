@@ -53,6 +53,8 @@ async function* frames(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Ar
       yield Buffer.concat([head(ARTIFACT, SHA_BYTES + part.bytes), Buffer.from(part.digest, 'hex')]);
       yield* part.content;
     } else {
+      // Receivers of alerts and the schedule of backups are written in the form of earlier releases
+      // (backup-keys.ts).
       const entry = encodeMetadataCommand(part.kind === 'edit-upkeep' ? withUpkeepStowed(part) : part);
       yield Buffer.concat([head(ENTRY, entry.length), entry]);
     }
@@ -128,8 +130,8 @@ export interface BackupContents {
   /** The entries of the audit list, in their order. */
   readonly audit: Extent[];
   /**
-   * The entry of the data keys, which encrypt the secrets, and the ids of the keys that open it. It is
-   * undefined if there are no secrets.
+   * The entry of the data keys, which encrypt the secrets. They are themselves encrypted, and `needs` has the
+   * ids of the keys that decrypt them. It is undefined if there are no secrets.
    */
   dataKeys: { readonly entry: Extent; readonly needs: readonly string[] } | undefined;
   /**
@@ -138,7 +140,10 @@ export interface BackupContents {
   readonly secrets: Map<string, { readonly entry: Extent; readonly keys: readonly string[] }[]>;
   /** The entries of certificates, with one in each. */
   readonly certificates: Extent[];
-  /** The entries of the ACME account and its budgets, in their order. */
+  /**
+   * The entries of the ACME account, with which certificates are requested, and of its use of the authority's
+   * rate limits, in their order.
+   */
   readonly acme: Extent[];
   /** The entries of the receivers of alerts, with one in each. */
   readonly receivers: Extent[];
@@ -193,6 +198,7 @@ export async function readBackup(
   return contents;
 }
 
+/** Decodes an entry, and adds its place to the matching list of the index. */
 function addEntry(contents: BackupContents, content: Extent, path: string): void {
   const { tokens, functions, secrets } = contents;
   let entry: BackupEntry;

@@ -45,6 +45,7 @@ export function parsePlace({ location, endpoint, region }: PlaceRequest): Bucket
   };
 }
 
+/** Returns the region in a host name of the form `s3.REGION.DOMAIN`, if it has that form. */
 const regionIn = ({ hostname }: URL): string | undefined =>
   /^s3\.(?:dualstack\.)?([a-z]{2}-[a-z\d-]+)\.[^.]+\./.exec(hostname)?.[1];
 
@@ -102,8 +103,9 @@ export function parseSchedule(request: ScheduleRequest): NewSchedule {
 }
 
 /**
- * Fills the omitted fields of a request from the stored schedule. The client's defaults count only for
- * another bucket.
+ * Fills the omitted fields of a request from the stored schedule. The client marks an endpoint or a region
+ * that the user did not give (`endpointIsDefault`, `regionIsDefault`). Such a value is ignored while the
+ * bucket stays the same.
  */
 export function withStored(request: ScheduleRequest, stored: NewSchedule | undefined): ScheduleRequest {
   if (stored === undefined) return request;

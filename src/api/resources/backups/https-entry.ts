@@ -1,12 +1,13 @@
 /**
- * Validates the entries of a backup that contain certificates or the ACME account. The API's calls for a
- * restore use it, because those entries come from a client.
+ * Validates the entries of a backup that contain certificates, or the ACME account with which certificates
+ * are requested. The API's calls for a restore use it, because those entries come from a client.
  */
 import { z } from 'zod';
 import type { HttpsEdit } from '../../../core/model/cluster/https.ts';
 import { invalidField } from '../invalid.ts';
 
 function entrySchema(): z.ZodType {
+  // 8.64e15 is the last time that a `Date` can hold.
   const [text, time] = [z.string(), z.int().min(0).max(8.64e15)];
   const key = z.strictObject({ dataKey: text, ciphertext: z.base64() });
   const certificate = z.strictObject({

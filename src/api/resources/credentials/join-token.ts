@@ -13,7 +13,7 @@ const JOIN_TOKEN = /^baton_join_([0-9a-f]{64})_[0-9a-f]{32}$/;
 
 /**
  * Creates a join token.
- * @param fingerprint that of the cluster's authority, as `sha256:HEX`
+ * @param fingerprint the fingerprint of the cluster's certificate authority, as `sha256:HEX`
  */
 export function newJoinToken(fingerprint: string): string {
   return `baton_join_${fingerprint.replace('sha256:', '')}_${randomBytes(16).toString('hex')}`;
@@ -44,7 +44,10 @@ export function parseJoinTokenId(text: string): string {
 
 export const newHostSecret = (): string => `baton_host_${randomBytes(32).toString('hex')}`;
 
-/** @throws BatonError `unauthorized` */
+/**
+ * Returns the hash under which the cluster stores a host secret.
+ * @throws BatonError `unauthorized` if the secret is malformed
+ */
 export function hashOfHostSecret(secret: string): string {
   if (/^baton_host_[0-9a-f]{64}$/.test(secret)) return hashOfSecret(secret);
   throw new BatonError('unauthorized', 'the host secret is missing or malformed', {

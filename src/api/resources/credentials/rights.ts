@@ -9,6 +9,7 @@ import { functionName, type FunctionName } from '../../../lib/ids.ts';
 
 export type Caller = Pick<ApiToken, 'name' | 'role' | 'prefix'>;
 
+/** The rights that one API call needs. */
 export interface Right {
   /** The lowest role that may make the call. */
   readonly role: Role;
@@ -37,6 +38,7 @@ export function demandRight(by: Caller, { role, action = 'read', needsAllNames }
 export function reachedName(by: Caller, text: string, path?: string): FunctionName {
   const name = functionName(text, path);
   if (reaches(by, name)) return name;
+  // A name such as shop--next is a tag or a preview of the function shop, so the hint may name that function.
   const [original] = name.split('--');
   const hint =
     name.includes('--') && !reaches(by, original ?? '')

@@ -1,6 +1,8 @@
 /**
  * Validates the name, role, prefix and lifetime of a named API token, for the calls that create, revoke or
- * restore one. The command line checks a lifetime with the same function.
+ * restore one. A named token is one that the cluster stores, unlike the token in a replica's configuration.
+ * Its prefix limits it to the functions whose names begin with that. The command line checks a lifetime with
+ * the same function.
  */
 import { ROLES, ROOT } from '../../../core/model/cluster/token.ts';
 import { isLabel, tokenName } from '../../../lib/ids.ts';
@@ -29,6 +31,7 @@ export function parseToken(asked: Pick<api.Token, 'name' | 'role' | 'prefix'>): 
  * @throws BatonError `invalid-argument`
  */
 export function parsePrefix(prefix: string): string {
+  // The appended letter lets the empty prefix pass, and one that ends in "-", as no name may.
   if (isLabel(prefix) || isLabel(`${prefix}a`)) return prefix;
   throw invalidField(
     'prefix',

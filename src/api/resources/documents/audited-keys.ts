@@ -1,7 +1,7 @@
 /**
- * Lists the keys that a deployment changes, for its row in the audit list
- * (docs/operate/users.md#the-audit-list). The control plane calls it for each deployment's command. Values
- * appear only for `access` and `callers`.
+ * Lists the keys of a function that a deployment changes, for the deployment's row in the audit list, the
+ * record of changes made through the API (docs/operate/users.md#the-audit-list). The control plane calls it
+ * for each deployment's command. Values appear only for `access` and `callers`.
  */
 import { mainRevision, type FunctionRecord } from '../../../core/model/function.ts';
 import type { PutFunction } from '../../../core/model/metadata.ts';
@@ -10,13 +10,16 @@ import { clipped } from '../audit.ts';
 import { changedKeys } from './spec-changes.ts';
 import { toFunctionDocument } from './spec.ts';
 
-/** The longest list. It leaves room in the row for the commit, and the start of its message. */
+/**
+ * The longest list of keys, in bytes. It leaves room in the row for the git commit, and the start of its
+ * message.
+ */
 const LIST_BYTES = 80;
 /** If the list of callers is longer than this, the row only names the key. */
 const CALLERS_CHARS = 24;
 /**
  * The keys that are not listed with the others. `access` comes first, with its values. `preview` is omitted,
- * because each deployment of a preview changes its expiry.
+ * because each deployment of a preview (a temporary copy of a function) changes its expiry.
  */
 const UNLISTED: ReadonlySet<string> = new Set(['access', 'preview']);
 
@@ -36,6 +39,7 @@ export function auditedKeys(
   const before = toFunctionDocument({ name, spec: served, settings: current?.settings });
   const after = toFunctionDocument({ name, spec, settings });
   const keys = [...new Set(changedKeys(before, after).map((path) => path.replace(/\..*/s, '')))];
+  // Keys of the function as a whole (its settings) are sorted before those of the revision.
   const words = keys
     .filter((key) => !UNLISTED.has(key))
     .sort((a, b) => Number(isSettingName(b)) - Number(isSettingName(a)))

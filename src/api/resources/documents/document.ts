@@ -2,6 +2,9 @@
  * Converts a function document, which describes one deployment, between its protobuf message and the keys
  * that users write. The client and the API's handlers use it on either side of a call. The forms differ in
  * the spelling of some keys, and in that the message has the function's settings in one field.
+ *
+ * The settings are the keys that belong to the function as a whole, such as `access`, and not to one
+ * revision.
  */
 import { LAST_DEFAULTS } from '../../../core/model/function.ts';
 import { OPTIONAL_KEYS } from '../../../core/model/functions/revision-keys.ts';
@@ -12,6 +15,10 @@ import { invalidField } from '../invalid.ts';
 import { parseFunctionDocument, type WrittenDocument } from './spec.ts';
 import { canonicalDocument } from './written.ts';
 
+/**
+ * The optional keys by their names in a document, and below by their fields in the message. They are
+ * converted from a table, and not copied.
+ */
 const OPTIONAL_NAMES = new Set(OPTIONAL_KEYS.map(({ name }) => name));
 const OPTIONAL_FIELDS = new Set(OPTIONAL_KEYS.flatMap(({ field, emptyFlag = field }) => [field, emptyFlag]));
 
@@ -62,14 +69,15 @@ export function writtenToWire(written: unknown): api.FunctionDocument {
   const { settings } = parseFunctionDocument(document);
   // `settings` is sent even if it is empty, because without the field the function would keep its settings.
   const message = { ...documentToWire(document as WrittenDocument), settings };
-  // UPGRADE(0.11): without the key, that leader gives the function older defaults.
+  // UPGRADE(0.11): without the key `defaults`, a leader of that release gives the function older defaults.
   return { ...message, defaults: LAST_DEFAULTS };
 }
 
+/** Converts a document to a message without validating it. `writtenToWire` does both. */
 export function documentToWire(document: WrittenDocument): api.FunctionDocument {
   const { resources, command = [], env = {}, selector = {}, ...rest } = document;
   const entries = Object.entries(rest).filter(([key]) => !OPTIONAL_NAMES.has(key));
-  // The API documents a field of its own for this setting.
+  // `oldRevisions` is a setting, but the API documents a field of its own for it.
   const isInSettings = (key: string): boolean => isSettingName(key) && key !== 'oldRevisions';
   const settings = Object.fromEntries(entries.filter(([key]) => isInSettings(key)));
   return withFieldsFor<api.FunctionDocument>(OPTIONAL_KEYS, document, {

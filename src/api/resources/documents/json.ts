@@ -1,8 +1,10 @@
 /**
- * Parses a function document that arrives as JSON over HTTP. Its numbers may be meant as text, such as a
- * version among the variables, and JSON.parse alone would change their spelling.
+ * Parses a function document, the keys of a deployment, that arrives as JSON over HTTP. Its numbers may be
+ * meant as text, such as the version 1.10 among the variables, and JSON.parse alone would change their
+ * spelling.
  */
 
+/** Matches a JSON string or a number. Strings are matched so that the digits inside them are skipped. */
 const TEXT_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 
 /**

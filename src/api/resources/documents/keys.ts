@@ -1,7 +1,7 @@
 /**
- * Recognizes the keys of function documents that people write differently, mainly for written.ts. Short
- * forms, such as `timeout` for `timeoutMs`, are accepted. For the words of other platforms and for typing
- * mistakes, it finds the key that an error should suggest.
+ * Recognizes other spellings of the keys of a function, such as those in baton.yaml, mainly for written.ts.
+ * Short forms, such as `timeout` for `timeoutMs`, are accepted. For the words of other platforms and for
+ * typing mistakes, it finds the key that an error should suggest.
  */
 import { REVISION_KEYS } from '../../../core/model/functions/revision-keys.ts';
 
@@ -62,6 +62,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ...named('scratch: 1Gi', 'ephemeralstorage', 'tmp', 'tmpfs', 'tmpsize', 'disk'),
 };
 
+/** Maps each of the `others` to the key, or the example, that an error suggests for it. */
 function named(key: string, ...others: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(others.map((other) => [other, key]));
 }
@@ -76,6 +77,7 @@ export function keyHint(key: string, known: readonly string[]): string | undefin
   const letters = lettersOf(key);
   if (/^quotas?$/.test(letters)) return 'a quota belongs to a prefix: run baton quota set PREFIX';
   const meant = Object.hasOwn(ELSEWHERE, letters) ? ELSEWHERE[letters] : similar(letters, known);
+  // `path` and `envFile` exist only in files, so they are not suggested where they are not valid.
   const isElsewhere = (meant === 'path' || meant === 'envFile') && !known.includes(meant);
   return meant === undefined || isElsewhere ? undefined : `write ${meant}`;
 }

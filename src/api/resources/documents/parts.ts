@@ -24,9 +24,9 @@ export function parseParts(list: unknown, path: string): Digest[] {
 }
 
 /**
- * Returns the artifact's digest: the first half of the SHA-512 of the sorted digests, one on each line. With
- * SHA-256, an upload of that text would have the same digest, and a worker would start it from its cached
- * copy of the parts.
+ * Returns the artifact's digest: the first half of the SHA-512 of the parts' sorted digests, one on each
+ * line. It must not be SHA-256, which is the digest of uploads. Someone could then upload that list as a file
+ * and get the same digest, and a worker would run its cached copy of the parts for them.
  */
 export function digestOfParts(parts: readonly string[]): Digest {
   const lines = parts.toSorted().map((part) => `${part}\n`);

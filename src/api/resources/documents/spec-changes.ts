@@ -1,9 +1,9 @@
 /**
- * Finds the keys in which two function documents differ, for diffs, for the reply to a deployment and for the
- * audit list. A key inside a map has a path, such as `env.GREETING`.
+ * Finds the keys in which two function documents (the sets of a function's keys) differ, for diffs, for the
+ * reply to a deployment and for the audit list. A key inside a map has a path, such as `env.GREETING`.
  *
- * The keys in `LEFT_OUT` are not compared: the size changes only with the artifact, and the others are not
- * part of a revision.
+ * The keys in `LEFT_OUT` are not compared: `artifactBytes` changes only with the artifact, and the others are
+ * not part of a revision.
  */
 const LEFT_OUT: ReadonlySet<string> = new Set(['name', 'artifactBytes', 'traffic', 'tag']);
 

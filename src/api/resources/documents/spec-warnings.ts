@@ -10,8 +10,8 @@ import type * as api from '../../../wire/gen/baton/api/v1/api.ts';
 import { documentFromWire } from './document.ts';
 
 /**
- * The patterns of characters that a path may have, but to which other routers give a meaning, each with its
- * explanation.
+ * The syntax to which other routers give a meaning, such as `/:id`, each with an explanation. baton matches
+ * it literally in the path of a route.
  */
 const FOREIGN_SYNTAX: readonly (readonly [RegExp, string])[] = [
   [/\/[:$][a-z_]/i, 'routes have no parameters; end the route before that segment'],
@@ -19,6 +19,7 @@ const FOREIGN_SYNTAX: readonly (readonly [RegExp, string])[] = [
   [/,[^/]+\./, 'it is one route with a comma in its path; list the routes separately'],
 ];
 
+/** Returns the warnings about a JWT rule that may admit strangers, and about routes with foreign syntax. */
 export function settingWarnings({ jwt, routes = [] }: FunctionSettings): string[] {
   const strangers = jwt && strangersOf(jwt);
   return [
@@ -27,6 +28,7 @@ export function settingWarnings({ jwt, routes = [] }: FunctionSettings): string[
   ];
 }
 
+/** Like `settingWarnings`, for a function as the API returns it. */
 export function storedSettingWarnings(spec: api.FunctionDocument | undefined): string[] {
   return spec === undefined ? [] : settingWarnings(documentFromWire(spec));
 }

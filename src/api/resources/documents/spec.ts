@@ -3,6 +3,9 @@
  * specification of a revision and the function's settings. Files, HTTP and gRPC use this same validation. The
  * schemas in function-keys/ check each key alone, and this file checks the rules between keys. Every error
  * names the path of the field, what is allowed and the fix.
+ *
+ * The settings are the keys that belong to the function as a whole, such as `access`, and not to one
+ * revision.
  */
 import { z } from 'zod';
 import type { EnvVar, FunctionSpec } from '../../../core/model/function.ts';
@@ -31,6 +34,7 @@ const LATER: Readonly<Record<string, string>> = {
   namespace: 'namespaces',
 };
 
+/** A part of a specification as users write it, with maps in place of lists of names and values. */
 type Written<Part> = {
   readonly [Key in keyof Part]: Part[Key] extends readonly EnvVar[]
     ? Readonly<Record<string, string>>
@@ -92,7 +96,7 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'document',
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
-  // The wire does not distinguish an empty list from none.
+  // Protobuf does not distinguish an empty list from none, so empty lists become undefined here.
   const { args, volumes, secrets = [] } = result.data;
   const parsed = {
     ...result.data,
@@ -161,6 +165,7 @@ export function refuseLater(document: object, where: string): void {
   }
 }
 
+/** Picks the keys that belong to one part of the specification: `sandbox`, `routing` or `scaling`. */
 function part<Part extends SpecPart>(
   parsed: ParsedKeys,
   name: Part,
@@ -199,6 +204,7 @@ function problemOf(parsed: ParsedKeys): Problem | undefined {
     return ['max', `${max} is below min ${min}`, 'raise max, lower min, or omit max (0: no limit)'];
   if (env.length > limits.envVars)
     return ['env', `more than ${limits.envVars} variables`, 'pass a file in the artifact'];
+  // Sizes allow for three bytes of UTF-8 per character, here and below.
   if (env.reduce((sum, { name: key, value }) => sum + key.length + 3 * value.length, 0) > limits.envBytes)
     return ['env', `more than ${limits.envBytes} bytes`, 'pass a file in the artifact'];
   if (command.reduce((sum, word) => sum + 3 * word.length, 0) > limits.commandLineBytes)
@@ -208,6 +214,10 @@ function problemOf(parsed: ParsedKeys): Problem | undefined {
     : undefined;
 }
 
+/**
+ * Checks the keys that conflict with `stopFirst`, which stops a function's only sandbox before the next
+ * starts.
+ */
 function stopFirstProblemOf({
   stopFirst,
   min,
@@ -240,6 +250,7 @@ function stopFirstProblemOf({
     : undefined;
 }
 
+/** Checks `parts`, the digests of the archives that make up the artifact. */
 function partsProblemOf({ parts, artifact, image }: ParsedKeys): Problem | undefined {
   if (parts === undefined) return undefined;
   if (image !== undefined) return ['parts', 'an image in a registry has none', 'omit them'];
@@ -250,6 +261,7 @@ function partsProblemOf({ parts, artifact, image }: ParsedKeys): Problem | undef
     : ['artifact', 'does not match the parts', `set it to ${expected}`];
 }
 
+/** Checks that the keys about starting a sandbox fit its runtime and its limits. */
 function startProblemOf(parsed: ParsedKeys): Problem | undefined {
   const { runtime, port, command, args, scratchMiB = 0 } = parsed;
   if (runtime === 'javascript' && port !== undefined)
@@ -298,8 +310,9 @@ export function toFunctionDocument(
 ): FunctionDocument {
   const { name, spec: stored, settings, ...deployment } = of;
   const spec = asDeclared(stored);
-  // The parts are omitted, because the leader finds them by `artifact`. A client that does not know the key
-  // would send them back with other code.
+  // The parts (the artifact's archives) are omitted, because the leader finds them by `artifact`. A client
+  // that does not know the key would leave it unchanged when it deploys other code. `volumeIds` and `setKeys`
+  // are the cluster's own records.
   const { parts: _parts, volumeIds: _ids, setKeys: _set, ...shown } = spec.sandbox;
   const document: Record<string, unknown> = {
     name,

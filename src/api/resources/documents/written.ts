@@ -23,7 +23,10 @@ interface KeySchema {
   readonly additionalProperties?: KeySchema | boolean;
 }
 
-/** Above this, `cpu: 256` is more likely a thousandth or another platform's unit. */
+/**
+ * The highest number without a unit that `cpu` takes as a count of CPUs. A value such as `cpu: 256` more
+ * likely means thousandths, or another platform's unit.
+ */
 const MAX_CPUS = 64;
 const BYTES_PER_MIB = 1_048_576;
 
@@ -39,7 +42,8 @@ export function canonicalDocument(written: unknown, where = '', others: readonly
   if (!isMap(written)) return written;
   refuseLater(written, where);
   schema ??= functionDocumentSchema() as KeySchema;
-  // The schema of a setting converts its value itself.
+  // Settings, the keys of the function as a whole, get an empty schema here, so their values stay as they
+  // are. Their own schemas convert them later.
   const keys = {
     ...schema.properties,
     ...Object.fromEntries([...SETTING_NAMES, ...others].map((key) => [key, {}])),
@@ -48,8 +52,10 @@ export function canonicalDocument(written: unknown, where = '', others: readonly
   return canonicalMap({ ...written, defaults: undefined }, keys, where);
 }
 
+/** Converts the keys of one map. A key that is not in `keys` must be a short form, such as `timeout`. */
 function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>>, where: string): Entries {
   const document: Record<string, unknown> = {};
+  // Two forms may fill different keys of one map, as `memory` and `cpu` do in `resources`.
   const put = (key: string, value: unknown, path: string): void => {
     const before = document[key];
     if (before === undefined) document[key] = value;
@@ -270,7 +276,8 @@ function wordsOf(value: unknown, path: string): unknown {
   if (isEmpty(value)) return [];
   if (Array.isArray(value)) return value.map((word: unknown, i) => textOf(word, `${path}.${i}`));
   if (typeof value === 'string' && /^[^\s[]\S*$/.test(value)) return [value];
-  // The hint repeats the words, also of a list in quotes or with other signs than "-" before its items.
+  // The hint repeats the user's words as a list. The text may be a list in quotes, or have other bullets than
+  // "-".
   const words = typeof value === 'string' ? value.split(/[\s,"'[\]–—•]+/).filter((word) => word !== '') : [];
   const example = words.length > 0 ? words : ['python3', 'main.py'];
   throw invalidField(path, 'not a list', `write a list of words, such as [${example.join(', ')}]`);

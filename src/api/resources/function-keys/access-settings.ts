@@ -58,8 +58,8 @@ export const access: z.ZodType<AccessMode> = z.enum(ACCESS_MODES);
 export const oldRevisions: z.ZodType<'public' | 'internal'> = z.enum(['public', 'internal']);
 
 /**
- * A function's name, or a prefix with `*`. No name ends in `-`, so a text that does is a prefix, as for
- * tokens and quotas.
+ * The schema of one entry of `callers`: a function's name, or a prefix with `*`. No name ends in `-`, so a
+ * text that does is a prefix, as for tokens and quotas.
  */
 const caller = z
   .string()
@@ -171,11 +171,13 @@ export const rateLimit: z.ZodType<RateLimit> = z.preprocess(
   }),
 );
 
+/** Converts a size such as `64Ki` to bytes. Any other value is returned as it is, for the schema to check. */
 function bytesOf(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   const [, bytes] = /^\s*(\d+)\s*B?\s*$/.exec(value) ?? [];
   if (bytes !== undefined) return Number(bytes);
-  // `mebibytesOf` rounds to six digits, which is coarser than a byte, so it converts 1024 of the unit.
+  // `mebibytesOf` rounds to six digits, which is coarser than a byte. So it is asked only for the size of
+  // 1024 units, and the amount is multiplied here.
   const [, amount, unit] = /^\s*(\d+(?:\.\d+)?)(\D+)$/.exec(value) ?? [];
   const unitMiB = mebibytesOf(`1024${unit ?? ''}`);
   return unitMiB === undefined ? value : Math.floor((Number(amount) * unitMiB * MIB) / 1_024);

@@ -27,6 +27,7 @@ const whole = (min: number, max: number, hint = `write a whole number from ${min
 const duration = (min: number, maxDays: number) =>
   whole(min, maxDays * DAY_MS, `write a duration from ${min / 1_000}s to ${maxDays}d`);
 const NAME_HINT = 'write the name of a function';
+/** The schema of `onSuccess` and `onFailure`, which name the function that gets a call's outcome. */
 const target = z.string(NAME_HINT).refine(isLabel, NAME_HINT).optional();
 
 const shape = {
@@ -45,6 +46,7 @@ const shape = {
 /** Converts the key as it was written into the canonical form, whose ranges `shape` then checks. */
 function normalized(written: unknown, context: z.RefinementCtx): unknown {
   if (written === null || written === '') return {};
+  // `async: false` is short for `external: false`. True is the default of `external`, and is not stored.
   if (truthOf(written) === false) return { external: false };
   if (typeof written !== 'object' || Array.isArray(written)) {
     const message =

@@ -1,5 +1,6 @@
 /**
- * The schema of a function document. Each key's schema holds its text (lib/key-text.ts) and its `section` of
+ * The schema of a function document, which is the set of a function's keys, as in baton.yaml. Each key's
+ * schema holds its text for the manual (lib/key-text.ts) and its `section` of
  * docs/reference/function-keys.md. That page and baton.schema.json are generated from them. spec.ts parses
  * with this schema, and checks the rules between keys.
  */
@@ -63,8 +64,8 @@ export const KEYS_OF_PART: Readonly<Record<SpecPart, readonly string[]>> = {
 };
 
 /**
- * The keys whose value is a map. They are recognized by their transformation, which no other schema of a
- * revision has.
+ * The keys that users write as a map, and that a specification has as a list. They are recognized by the
+ * transformation in their schema (a `ZodPipe`), which no other key of a revision has.
  */
 export const MAP_KEYS: readonly string[] = Object.entries({ ...sandbox, ...routing, ...scaling }).flatMap(
   ([key, schema]) => (schema instanceof z.ZodPipe ? [key] : []),

@@ -2,11 +2,13 @@
  * The schema of the function key `routes`, which lists the host names and paths that lead to a function
  * (docs/functions/domains.md#routes). settings.ts uses it, and it returns each route in a canonical form.
  *
- * Hosts match in any case, with any port and with a final dot, and are stored as Punycode. Hosts that already
- * name functions or data planes are refused: single labels and IP addresses here, and by the leader also
- * names under `domain` and a data plane's advertised host. `/users/{id}` and `/api/*` are refused, and
- * `/users/:id` is matched literally, with a warning. When the leader checks which token may use a host, a
- * wildcard and the hosts that it covers count as one.
+ * Hosts match in any case, with any port and with a final dot, and are stored as Punycode. Some hosts already
+ * name functions or data planes, and are refused. This file refuses single labels and IP addresses. The
+ * leader also refuses names under the data planes' `domain`, and a data plane's advertised host. When the
+ * leader checks which token may use a host, a wildcard and the hosts that it covers count as one.
+ *
+ * Paths have no patterns: `/users/{id}` and `/api/*` are refused, and `/users/:id` is matched literally, with
+ * a warning.
  */
 import { domainToASCII } from 'node:url';
 import { z } from 'zod';
@@ -62,6 +64,10 @@ function pathOf(written: string): string {
   throw new InvalidRoute(`has a path of more than ${limits.routePathChars} characters`);
 }
 
+/**
+ * Returns the canonical form of a route, which is a plain text unless it has an option. `stripPrefix` removes
+ * the route's path from requests, `isAsync` queues them as asynchronous calls, and `http` is for plain HTTP.
+ */
 function routeOf(written: string, stripPrefix: boolean, isAsync: boolean, http: boolean): HostRoute {
   if (/^[a-z]+:\/\//i.test(written)) throw new InvalidRoute('has a scheme; begin with the host name');
   const [host = '', rest = ''] = written.trim().split(/(\/.*)/s);

@@ -39,6 +39,7 @@ export function processProblemOf(keys: { readonly [Key in keyof Keys]: Keys[Key]
   const all = Object.values(keys.processes ?? {});
   if (all.length > limits.processes)
     return ['processes', `more than ${limits.processes}`, 'move some to another function'];
+  // The size allows for three bytes of UTF-8 per character.
   if (
     all.reduce((sum, { command }) => sum + 3 * command.length, 3 * release.length) > limits.commandLineBytes
   )

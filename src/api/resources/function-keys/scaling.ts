@@ -12,7 +12,10 @@ import { limits } from '../../../lib/limits.ts';
 import { commandLine, processes } from './process-keys.ts';
 import { map, whole, type Schemas } from './schemas.ts';
 
-/** The defaults of these two keys depend on other keys, so spec.ts adds them after parsing. */
+/**
+ * The keys of this file after parsing. The defaults of `target` and `scaleToZeroGraceMs` depend on other
+ * keys, so spec.ts adds them later.
+ */
 export interface ScalingKeys extends Omit<FunctionSpec['scaling'], 'target' | 'scaleToZeroGraceMs'> {
   readonly target?: number | undefined;
   readonly scaleToZeroGraceMs?: number | undefined;

@@ -13,6 +13,7 @@ const HIGHEST = [59, 59, 23, 31, 12, 6];
 const ZONE_PREFIX = /^(?:CRON_)?TZ=(\S+) (.*)$/;
 /** Matches an interval as EventBridge, Kubernetes and App Engine write it. */
 const INTERVAL = /^(?:rate\((.+)\)|@?every (\d.*))$/i;
+/** The IANA names that a hint suggests for common time zones of Windows. */
 const WINDOWS_ZONES: ReadonlyMap<string, string> = new Map([
   ['pacific', 'America/Los_Angeles'],
   ['mountain', 'America/Denver'],
@@ -31,6 +32,7 @@ const WINDOWS_ZONES: ReadonlyMap<string, string> = new Map([
 export function translated(written: unknown): unknown {
   if (!isMap(written)) return written;
   const { cron, every, ...rest } = written;
+  // A trigger with both `cron` and `every` is left to the parser, which refuses it.
   const given = cron === undefined ? every : every === undefined ? cron : undefined;
   if (typeof given !== 'string') return written;
   const text = given.trim().replaceAll(/\s+/g, ' ');
@@ -38,6 +40,7 @@ export function translated(written: unknown): unknown {
   if (interval !== undefined) return { every: interval, ...rest };
   if (cron === undefined) return written;
   const [, timeZone, pattern = text] = ZONE_PREFIX.exec(text) ?? [];
+  // Two different time zones are left to the parser too.
   if (timeZone !== undefined && (rest['timeZone'] ?? timeZone) !== timeZone) return written;
   return { cron: patternOf(pattern), ...(timeZone !== undefined && { timeZone }), ...rest };
 }
@@ -117,6 +120,7 @@ export function doubtsAbout(schedule: Schedule): string[] {
   return [...doubts, timeZone !== undefined && zoneDoubt(timeZone)].filter((doubt) => doubt !== false);
 }
 
+/** Returns the doubts about a cron pattern. Each item is a text, or false if that doubt does not apply. */
 function patternDoubts(fields: readonly string[]): (string | false)[] {
   if (fields.length < 5) return [];
   const hasSeconds = fields.length === 6;
@@ -148,6 +152,7 @@ function patternDoubts(fields: readonly string[]): (string | false)[] {
   ];
 }
 
+/** Returns the doubt about a time zone whose name is easily misread, or false. */
 function zoneDoubt(timeZone: string): string | false {
   const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? [];
   if (hours !== undefined)

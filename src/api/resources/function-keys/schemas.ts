@@ -5,8 +5,8 @@ import type { EnvVar } from '../../../core/model/function.ts';
 export const whole = (min: number, max: number): z.ZodNumber => z.int().min(min).max(max);
 
 /**
- * Returns the schema of a key that users write as a map. The specification has it as a list of names and
- * values, sorted by name.
+ * Returns the schema of a key that users write as a map, such as `env`. A stored revision has it as a list of
+ * names and values, sorted by name.
  */
 export const map = (names: z.ZodString, values: z.ZodString): z.ZodType<readonly EnvVar[]> =>
   z
@@ -19,8 +19,8 @@ export const map = (names: z.ZodString, values: z.ZodString): z.ZodType<readonly
     );
 
 /**
- * A schema for each key. An optional key must have no default, which would change the hashes of stored
- * functions.
+ * A schema for each key of `Part`. An optional key must have no default. A default would add the key to
+ * stored functions that lack it, and so change their hashes.
  */
 export type Schemas<Part> = {
   readonly [Key in keyof Required<Part>]: undefined extends Part[Key]

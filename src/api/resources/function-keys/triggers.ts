@@ -12,6 +12,7 @@ import { millisecondsOf } from '../../../lib/quantities.ts';
 import { dialectProblem, translated, zoneHint } from './schedule-dialects.ts';
 import { timetableOf } from './timetable.ts';
 
+/** The keys that each kind of trigger may have. A kind is named after the key that selects it. */
 const KEYS_OF = {
   cron: ['cron', 'timeZone', 'overlap', 'missed', 'path'],
   every: ['every', 'overlap', 'missed', 'path'],
@@ -26,8 +27,8 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 };
 const EXAMPLES = "write { cron: '0 3 * * *' }, { every: 30s } or { source: NAME, stream: STREAM }";
 /**
- * The time after which a pattern must match some date. It is fixed, because the check must give the same
- * result when a backup is restored.
+ * A cron pattern must match some date after this time. The time is fixed instead of the present, because the
+ * check must give the same result when a backup is restored.
  */
 const SOME_TIME_MS = Date.UTC(2024, 0, 1);
 
@@ -68,6 +69,10 @@ const unless =
   (text: string): string | undefined =>
     isValid(text) ? undefined : problem;
 
+/**
+ * Returns the schema of an optional text, with its spaces normalized. `problemOf` returns why a text is
+ * invalid.
+ */
 function text(problemOf: (text: string) => string | undefined): z.ZodType<string | undefined> {
   return z
     .preprocess(

@@ -14,6 +14,7 @@ const MIB = 1_048_576;
 /** A volume is almost full if its free space is below both this size and this share. */
 const LOW = { bytes: 256 * MIB, share: 0.05 } as const;
 
+/** Checks one item of `volumes`, which is written as `NAME:PATH` with optional `:OPTION`s. */
 function mountProblemOf(text: string): Problem | undefined {
   const { name, path } = mountOf(text);
   const problem = (message: string, hint: string): Problem => [
@@ -45,6 +46,7 @@ function mountProblemOf(text: string): Problem | undefined {
   return undefined;
 }
 
+/** Returns the first problem of the mounts, or of their combination with other keys. */
 export function volumesProblemOf(
   spec: Pick<SandboxSpec, 'volumes' | 'clone' | 'keepPausedMs'>,
 ): Problem | undefined {
@@ -81,7 +83,10 @@ function rowProblem({ name, host, path, fault, freeBytes, totalBytes }: VolumeRo
   return [{ ...common, message, hint: 'make room on its disk' }];
 }
 
-/** Returns the volumes and their problems. A token with a prefix sees only the volumes of its functions. */
+/**
+ * Returns the volumes and their problems. `lacks` lists the functions that cannot start because of a volume.
+ * A token that is limited to some functions (`mayShow`) sees only their volumes.
+ */
 export function volumeStatus(
   { rows, lacks }: VolumesView,
   mayShow: (functionName: string) => boolean,

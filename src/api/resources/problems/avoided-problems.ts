@@ -12,6 +12,7 @@ const MAX_NAMES = 5;
 /**
  * Returns the problem of one host.
  * @param rows has one row for each function that avoids the host
+ * @param mayShow whether the caller's token may see a function's name
  */
 export function avoidedProblem(rows: readonly AvoidedRow[], mayShow: (name: string) => boolean): api.Problem {
   const workers = [...new Set(rows.map(({ worker }) => worker))].sort().join(', ');

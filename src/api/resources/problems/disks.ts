@@ -24,6 +24,7 @@ export function disksOf(replicas: readonly api.Replica[], others: Processes | un
   for (const { id, condition, address } of [...ofReplicas, ...ofWorkers]) {
     if (condition?.disk === undefined) continue;
     const { host, disk } = condition;
+    // If several machines have the same host name, their addresses distinguish them.
     const key = `${host} ${disk.totalBytes} ${shared.has(host) ? address : ''}`;
     const known = disks.get(key);
     if (known === undefined) disks.set(key, { host, processes: [id], use: disk });
@@ -40,8 +41,8 @@ export function disksOf(replicas: readonly api.Replica[], others: Processes | un
 }
 
 /**
- * Returns the host of a listener's address. It is empty without a listener, and for one on loopback, where a
- * machine has many addresses.
+ * Returns the host part of the address on which a process listens. It is empty if there is no such address,
+ * or if that is on loopback, where one machine has many addresses.
  */
 function addressIn(listener = ''): string {
   const host = listener === '' ? '' : hostAndPort(listener.replace(/^(tls|tcp):/, '')).host;
@@ -49,8 +50,8 @@ function addressIn(listener = ''): string {
 }
 
 /**
- * Returns the host names that several machines have, as servers from one image do. Processes of one role
- * report such a name from different addresses.
+ * Returns the host names that several machines have, as servers that were made from one image do. Such a name
+ * shows in that processes of one role report it from different addresses.
  */
 function sharedNames(
   processes: readonly {

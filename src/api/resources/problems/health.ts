@@ -14,6 +14,10 @@
  *     workers are preferred.
  *   - Each replica checks its key files and its sources, and compares its history with those of the others.
  *   - Each host's agent calls the leader, which also reveals two machines that run as one host.
+ *
+ * The queue is the NATS stream of asynchronous calls, and a source is a NATS system whose streams trigger
+ * functions. A jail is an isolated sandbox. A cordoned worker gets no new sandboxes. A learner is a replica
+ * that was added, and has no vote yet. A local cluster is one that `baton up` runs on this machine.
  */
 import { majorityOf } from '../../../core/raft/membership.ts';
 import { ageText, counted, keysText } from '../../../lib/wording.ts';
@@ -103,7 +107,7 @@ export function problemsOf(
   return [...problems.filter(({ tone }) => tone === 'bad'), ...problems.filter(({ tone }) => tone !== 'bad')];
 }
 
-/** Only a leader's reply lists data planes, workers and functions. */
+/** Whether the reply comes from a leader. Only such a reply lists data planes, workers and functions. */
 const isFromLeader = ({ reconstruction }: ClusterStatus): boolean => reconstruction !== undefined;
 
 function leaderProblems(status: ClusterStatus): readonly Problem[] {
@@ -142,7 +146,9 @@ export function startProblems({ reconstruction, replicas }: ClusterStatus): read
     checks?.damagedLog ? [`the log of ${id} is damaged, and was moved to ${checks.damagedLog}`] : [],
   );
   const areEmpty = replicas.filter(isUp).every(({ term, voter }) => term === 0 && !voter);
+  // No running replica has ever been in a term, so the cluster has not started yet.
   if (areEmpty && damage.length === 0) return [notStarted(replicas)];
+  // A member that runs but has no vote has lost its data.
   const lost = members.filter((one) => isUp(one) && !one.voter);
   const wasUsed = damage.length > 0 || members.some(({ term }) => term > 0);
   if (!wasUsed || members.length - lost.length >= majorityOf(members.length)) return [];
@@ -171,7 +177,8 @@ function notStarted(replicas: readonly Replica[]): Problem {
 }
 
 function replicaProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
-  // A diverged replica is cut off and lags, but not because of its network or its disk.
+  // A replica whose history has diverged from the majority's is cut off and lags, but not because of its
+  // network or its disk. `consistencyProblems` reports it instead.
   const minority = minorityOf(status.replicas);
   const replicas = notStopped(status.replicas, local?.replicas).filter((one) => !minority.includes(one));
   const up = replicas.filter(isUp);
@@ -303,6 +310,7 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
   ];
 }
 
+/** Returns the overall health. The problems must be sorted as `problemsOf` returns them. */
 export const healthOf = ([worst]: readonly Problem[]): 'healthy' | 'degraded' | 'unhealthy' =>
   worst === undefined ? 'healthy' : worst.tone === 'bad' ? 'unhealthy' : 'degraded';
 
@@ -326,8 +334,8 @@ export function checkProblems({ queue, problems, wallMs }: ClusterStatus, nowMs:
 }
 
 /**
- * Returns the problems of full backlogs. The reply names only functions that its token may see, so the others
- * share one problem.
+ * Returns the problems of functions whose backlog of asynchronous calls is full. The reply names only the
+ * functions that its token may see, so the others share one problem.
  */
 function backlogProblems({ fullBacklogs, fullFunctions }: Queue): readonly Problem[] {
   const problemOf = (subject: string | undefined, whose: string): Problem => ({

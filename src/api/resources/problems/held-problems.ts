@@ -1,6 +1,7 @@
 /**
  * Words the problem of `baton status` for a function whose next sandbox cannot start until a stopping one has
- * finished its work. `getStatus` calls it for each such row of the leader.
+ * finished its work. The leader lists each such function as a `HeldRow`, whose `wait` describes what the next
+ * sandbox waits for. `getStatus` calls this for each row.
  */
 import type { HeldRow } from '../../../core/leader/sandboxes/awaited.ts';
 import type * as api from '../../../wire/gen/baton/api/v1/api.ts';

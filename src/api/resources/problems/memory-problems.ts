@@ -8,6 +8,10 @@ import type * as api from '../../../wire/gen/baton/api/v1/api.ts';
 const NAMED_FUNCTIONS = 5;
 const HINT = 'add memory or a host, or lower the min of a function; baton top shows the memory of each';
 
+/**
+ * Returns a problem for each function that is `waiting` for memory. If the functions' minimum sandboxes would
+ * not fit after the loss of some host (`hostLoss`), one more problem names that host's worker.
+ */
 export function memoryProblems({ waiting, hostLoss }: MemoryView): api.Problem[] {
   const problems = waiting.map(({ function: name, sizeMiB, hint }): api.Problem => {
     const size = sizeMiB === undefined ? 'a sandbox' : `a sandbox of ${sizeMiB} MiB`;

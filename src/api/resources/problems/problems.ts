@@ -28,11 +28,15 @@ interface Reporter {
   readonly listener?: string;
 }
 
+/**
+ * The inputs of `findProblems`. Each field `of…` has finished problems from one source, which are only added
+ * to the list.
+ */
 export interface ProblemFacts {
   readonly replicas: readonly api.Replica[];
   /** The workers and data planes, or undefined if there is no leader. */
   readonly others: Processes | undefined;
-  /** The id of the leader, if its links are much worse than a follower's. */
+  /** The id of the leader, if its network connections are much worse than a follower's. */
   readonly badlyLinked?: string | undefined;
   readonly ofHosts: readonly api.Problem[];
   readonly ofVolumes?: readonly api.Problem[];
@@ -43,15 +47,16 @@ export interface ProblemFacts {
   readonly ofMemory?: readonly api.Problem[];
   readonly ofProcesses?: readonly api.Problem[];
   /**
-   * The problems of HTTPS. They are undefined if the cluster has no certificates for callers, and then a
-   * missing public port is no problem.
+   * The problems of HTTPS. They are undefined if the cluster has no certificates for callers. A data plane
+   * that cannot open its public port is then no problem.
    */
   readonly ofHttps?: readonly api.Problem[] | undefined;
   /**
-   * Whether the queue works for the leader. If not, its state has the cause, and the data planes' faults with
-   * it are omitted.
+   * Whether the queue of asynchronous calls works for the leader. If not, the queue's own state reports the
+   * cause, so the data planes' faults about the queue are omitted.
    */
   readonly isQueueWell: boolean;
+  /** Returns whether the caller's token may see a function's name. */
   readonly mayShow: (functionName: string) => boolean;
 }
 
@@ -74,6 +79,7 @@ export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'prob
     ...(facts.ofMemory ?? []),
     ...(facts.ofSpread ?? []),
   ];
+  // The severity `critical` sorts before `warning`.
   problems.sort((a, b) => a.severity.localeCompare(b.severity));
   return { problems: problems.slice(0, MAX_PROBLEMS), wallMs };
 }
@@ -190,7 +196,8 @@ function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Probl
       return [{ kind, subject, severity: 'warning', message, hint }];
     }
     const target = byId.get(subject);
-    // A process that is down or has moved is no failure of the network.
+    // The remaining faults are failed connections to the process `subject` at the address `place`. If that
+    // process is down or has another address now, the network is not at fault.
     return target?.listener === place ? [connectionProblem(from, target, fault)] : [];
   });
 }
@@ -235,6 +242,7 @@ function connectionProblem(
   { kind, place, detail }: ReportedFault,
 ): api.Problem {
   const address = place.slice(place.indexOf(':') + 1);
+  // Without TLS, data planes connect to a range of a worker's ports, and not to a single one.
   const isRange = kind === 'worker' && place.startsWith('tcp:');
   const ports = isRange
     ? 'the range of its key ports'

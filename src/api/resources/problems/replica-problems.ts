@@ -2,6 +2,9 @@
  * Finds the problems of the replicas' logs and files that need an operator, for the status. Mainly these are
  * diverged replicas, whose histories differ. The control plane uses the same hints for the repair in its own
  * messages.
+ *
+ * A source is a NATS system whose streams trigger functions. A learner is a replica that was added, and has
+ * no vote yet.
  */
 import { majorityOf } from '../../../core/raft/membership.ts';
 import { keysText } from '../../../lib/wording.ts';
@@ -29,8 +32,8 @@ function differ(a: Replica, b: Replica): boolean {
 /** Returns the replicas that differ from a majority with one history. */
 export function minorityOf(replicas: readonly Replica[]): Replica[] {
   const voters = replicas.filter(({ learner }) => !learner);
-  // A leader does not reach a replica that has diverged from it, so its proof also holds for each voter that
-  // it reaches.
+  // Raft's leader does not reach a replica that has diverged from it, so each voter that it reaches shares
+  // its history. If the leader has found that `one` has diverged, that therefore holds for those voters too.
   const opposes = (voter: Replica, one: Replica): boolean =>
     differ(voter, one) ||
     replicas.some(

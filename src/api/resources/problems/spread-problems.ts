@@ -1,6 +1,7 @@
 /**
  * Words the problem of `baton status` for a function that has a minimum of two or more sandboxes, but runs on
- * one host. `getStatus` calls it for each such row of the leader.
+ * one host, so that losing the host would interrupt it. The leader lists each such function with the `cause`,
+ * and `getStatus` calls this for each row.
  */
 import type { UnspreadRow } from '../../../core/leader/types.ts';
 import type * as api from '../../../wire/gen/baton/api/v1/api.ts';

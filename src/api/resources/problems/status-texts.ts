@@ -11,7 +11,8 @@ import type { BackupState, CertificateExpiry, ClusterStatus } from '../../../wir
 export function mixedVersionsText({ replicas, dataPlanes, workers }: ClusterStatus): string | undefined {
   const processes = [
     ...replicas.filter(({ role }) => role !== 'unreachable'),
-    // A process can be known before its first report.
+    // A process can be known before its first report. Its `url` or `driver` is then empty, and it has no
+    // version.
     ...dataPlanes.filter(({ live, url }) => live && url !== ''),
     ...workers.filter(({ state, driver }) => state === 'alive' && driver !== ''),
   ];
@@ -46,6 +47,9 @@ export function expiryText(certificate: CertificateExpiry, nowMs: number): strin
   return `${certificateName(certificate)} ${when} on ${dateOf(new Date(expiresMs).toISOString())}`;
 }
 
+/**
+ * Returns how to renew a certificate. `isLocal` is true for a cluster that `baton up` runs on this machine.
+ */
 export function renewalHint({ kind }: CertificateExpiry, isLocal: boolean): string {
   if (kind === 'authority') return 'replace the authority: docs/operate/security.md#replace-the-cluster-ca';
   return isLocal
@@ -61,7 +65,10 @@ export function storedVersionText({ storedVersion }: ClusterStatus): string | un
     : `${storedVersion}, so replicas cannot be downgraded below it`;
 }
 
-/** Returns the message about a failure of the queue that is repaired, but has lost calls. */
+/**
+ * Returns the message about a past failure of the queue of asynchronous calls, which is repaired but has lost
+ * calls.
+ */
 export function queueNotice({ queue }: ClusterStatus): string | undefined {
   return queue?.state === 'ok' && queue.message !== '' ? queue.message : undefined;
 }

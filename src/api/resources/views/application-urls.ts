@@ -1,7 +1,8 @@
 /**
  * Chooses the URL that the API reports for a site or a program. Their links and redirects begin at `/`, so
- * they do not work under `/function/NAME`. The choice is one of the function's routes, or else its host URL,
- * `NAME.DOMAIN`, and the path only as a last resort.
+ * they do not work under the path `/function/NAME`. The first choice is one of the function's routes, the
+ * host names that the user gave it. The second is its host URL, `NAME.DOMAIN`, and the path is the last
+ * resort.
  */
 import type { DataPlaneRow } from '../../../core/leader/types.ts';
 import type { ReadonlyTables } from '../../../core/metadata/tables.ts';
@@ -28,16 +29,20 @@ export function applicationUrls(
   table: ReadonlyTables['https'],
   dataPlanes: readonly DataPlaneRow[],
 ): Pick<api.FunctionMessage, 'applicationUrl' | 'hostUrl'> {
+  // A plain handler is the user's own JavaScript module, as opposed to one of baton's adapters, such as for a
+  // site.
   const isHandler = runtime === 'javascript' && !entry.startsWith(`${ADAPTER_DIRECTORY}/`);
   const [plane] = callablePlanes(dataPlanes);
   if (settings?.access === 'internal' || plane === undefined) return {};
   const base = baseUrlOf(plane);
   const hostUrl = hostUrlOf(name, plane, table, dataPlanes);
-  // On loopback, a client derives a handler's URL by host name itself, and assumes the default domain.
+  // On loopback, a client derives a handler's host URL itself, and assumes the default domain. So it needs
+  // one from here only for another domain.
   const needsHostUrl = LOOPBACK.test(base) && (plane.domain || DEFAULT_DOMAIN) !== DEFAULT_DOMAIN;
   if (isHandler) return needsHostUrl && hostUrl !== undefined ? { hostUrl } : {};
   // No DNS name leads to a cluster that only listens on loopback.
   const isLocal = LOOPBACK.test(base) && !Object.values(plane.info?.publicPorts ?? {}).some(Boolean);
+  // A route is usable if a browser can open it and get the application with its own paths.
   const routes = (settings?.routes ?? []).filter((route) => {
     const { host, stripPrefix, path, isAsync } = splitRoute(route);
     return !isAsync && !host.startsWith('*') && !(stripPrefix && path) && (!isLocal || isLocalName(host));
@@ -58,7 +63,8 @@ function hostUrlOf(
   const base = baseUrlOf(plane);
   const host = `${name}.${plane.domain || DEFAULT_DOMAIN}`;
   if (isLocalName(host)) return LOOPBACK.test(base) ? routeUrl(host, base) : undefined;
-  // Unlike a route's host, this one never gets an ordered certificate, so only a present one counts.
+  // The cluster requests certificates for the hosts of routes, but never for this one. So only an existing
+  // certificate counts.
   const hasCertificate = table.certificates.find(host, 0) !== undefined;
   return hasCertificate ? urlOfRoute(host, table, dataPlanes) : routeUrl(host, base);
 }

@@ -19,6 +19,7 @@ export function certificateView(
 ): api.CertificateExpiry | undefined {
   if (certificate === undefined) return undefined;
   const { kind, subject } = certificate;
+  // The subject of a NATS server's certificate is taken as the server's name, if it has the form of one.
   const server = isLabel(subject) ? subject : 'nats';
   return { owner: kind === 'nats' ? server : id, ...certificate };
 }

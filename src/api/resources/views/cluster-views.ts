@@ -53,6 +53,8 @@ export function dataPlaneView(row: DataPlaneRow): api.DataPlane {
   return {
     id: row.id,
     url: baseUrlOf(row),
+    // If callers use an advertised URL, the data plane's own address (`caller`) is reported as the internal
+    // one.
     ...(baseUrlOf(row) !== row.caller && { internalUrl: row.caller }),
     peer: row.peer,
     domain: row.domain,

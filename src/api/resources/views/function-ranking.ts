@@ -28,6 +28,10 @@ export interface Ranked extends Rank {
   readonly record: FunctionRecord;
 }
 
+/**
+ * The facts that decide a function's state: its recent requests, whether it has open asynchronous calls
+ * (`backlogs`), and its background processes.
+ */
 export interface Activities {
   readonly activity: ReadonlyMap<FunctionUid, FunctionActivity>;
   readonly backlogs: { has(uid: FunctionUid): boolean };

@@ -1,6 +1,9 @@
 /**
  * Converts the stored records of functions and their revisions to API messages, together with their URLs and
  * the leader's figures for their scale. The handlers for functions, status and metrics use it.
+ *
+ * A record's `routes` are the revisions that have traffic, each with its percentage. A `HostRoute` is
+ * something else: a host name, optionally with a path, that leads to the function.
  */
 import type { DataPlaneRow, RevisionRow, ScaleView, TimesView } from '../../../core/leader/types.ts';
 import { isSettled, mainRevision, type FunctionRecord, type Revision } from '../../../core/model/function.ts';
@@ -25,6 +28,9 @@ export function allScales(leader: LeaderState): ScaleOf {
   return (revision) => rows.get(revision);
 }
 
+/**
+ * Returns the URL at which callers reach a data plane: the advertised one, or else that of its own address.
+ */
 export const baseUrlOf = ({ advertiseUrl, caller }: DataPlaneRow): string => advertiseUrl ?? caller;
 
 /**
@@ -44,6 +50,7 @@ export function callersOf(dataPlanes: readonly DataPlaneRow[]): string[] {
 
 /**
  * Returns a function's message without its details, such as revisions and triggers, which `getFunction` adds.
+ * @param callers the base URLs of the data planes
  */
 export function functionView(
   record: FunctionRecord,
@@ -115,6 +122,7 @@ export function trafficOf({ routes, revisions }: FunctionRecord): Record<number,
   return Object.fromEntries(routes.map(({ revision, percent }) => [numbers.get(revision) ?? 0, percent]));
 }
 
+/** Returns the field `fallback`, if earlier revisions serve requests in place of a new one. */
 export function fallbackView(
   record: FunctionRecord,
   leader: LeaderState,
@@ -172,7 +180,8 @@ export function differencesToServed({ record, before, revision, isUnchanged }: P
   const { name, routes, previous, revisions, settings } = record;
   const main = routes[0]?.revision;
   const id = main === revision.id ? previous.at(-1) : main;
-  // If `before` is not older, this is a retry of a deployment that has taken effect.
+  // If `before` is not older than the record, this is a retry of a deployment that has taken effect. The
+  // revision that served before is then looked up in the record.
   const isFirstTry = before !== undefined && before.generation < record.generation;
   const served = isFirstTry ? mainRevision(before) : revisions.find((one) => one.id === id);
   if (served === undefined || isUnchanged) return { added: [], changed: [], removed: [] };

@@ -2,6 +2,9 @@
  * Presents the certificates that data planes serve to callers, in the API's replies: as rows, in the URLs of
  * routes, and as problems of `baton status`. The certificates of the cluster's own processes are in
  * certificate-views.ts.
+ *
+ * A route is a host name, optionally with a path, that leads to a function. To order a certificate is to
+ * request it from an ACME authority, such as Let's Encrypt.
  */
 import type { CertificateRow, CertificateState } from '../../../core/https/states.ts';
 import type { DataPlaneRow } from '../../../core/leader/types.ts';
@@ -22,8 +25,8 @@ const MAX_LISTED = 20;
 type Table = ReadonlyTables['https'];
 
 /**
- * Returns the rows that a token may see. One with a prefix sees the certificates of its functions, and those
- * that were uploaded under its prefix.
+ * Returns the rows that a token may see. A token with a prefix is limited to the functions whose names begin
+ * with it. It sees the certificates of those functions, and those that were uploaded under its prefix.
  */
 export function visibleRows(rows: readonly CertificateRow[], by: Pick<ApiToken, 'prefix'>): CertificateRow[] {
   return rows.flatMap((row) => {
@@ -90,6 +93,7 @@ export function accountView({ directory, email, terms, isEnabled }: AcmeAccount)
   return { directory, email, terms, enabled: isEnabled };
 }
 
+/** Returns the port on which a live data plane serves the public with this scheme, if one does. */
 function publicPort(dataPlanes: readonly DataPlaneRow[], scheme: keyof PublicPorts): number | undefined {
   return dataPlanes.map(({ live, info }) => (live ? info?.publicPorts?.[scheme] : 0)).find(Boolean);
 }
@@ -134,6 +138,7 @@ const PROBLEMS: Partial<Record<CertificateState, (name: string) => string>> = {
 /**
  * Returns one problem for each bad state, which names the certificate that expires first. A new host that
  * waits for DNS is no problem.
+ * @param deliveryProblem why some private keys cannot be sent to data planes, or an empty text
  */
 export function certificateProblems(rows: readonly CertificateRow[], deliveryProblem: string): api.Problem[] {
   const expiry = ({ certificate }: CertificateRow): number => certificate?.notAfterMs ?? 0;

@@ -31,6 +31,8 @@ export function functionMetrics(
     return { revision: number, spec, traffic: percentOf(record, id), activities: activity ? [activity] : [] };
   });
   const { fallback } = fallbackView(record, leader);
+  // A revision is in use if it has traffic, stands in for another (`fallback`), or has sandboxes or recent
+  // requests.
   const isShown = ({ revision, traffic, activities: [one] }: (typeof all)[number]): boolean =>
     isDetailed ||
     traffic > 0 ||

@@ -6,7 +6,10 @@ import type { ProcessRow, RunRow } from '../../../core/leader/types.ts';
 import { hasRole, type ApiToken } from '../../../core/model/cluster/token.ts';
 import type * as api from '../../../wire/gen/baton/api/v1/api.ts';
 
-/** Returns a run's message. A `view` token sees only the program, because arguments may contain passwords. */
+/**
+ * Returns a run's message. A token with the role `view` sees only the program, because arguments may contain
+ * passwords.
+ */
 export function runView({ id, worker, task, request, state, reason }: RunRow, by: ApiToken): api.Run {
   return {
     id,
@@ -24,8 +27,9 @@ export function runView({ id, worker, task, request, state, reason }: RunRow, by
 }
 
 /**
- * Returns the first word of a command that sets no variable. A value with quotes or a substitution may have
- * spaces, so for such a value it returns the name of the variable.
+ * Returns the program of a shell command, which is its first word after any `NAME=VALUE`. A value with quotes
+ * or a substitution may contain spaces, so its end is not known. The variable's name is then returned
+ * instead, so that no part of the value is shown.
  */
 export const programOf = (command: string): string =>
   /^(?:\w+=[^\s'"`\\({]*\s+)*([^\s=]*)/.exec(command)?.[1] ?? '';

@@ -7,8 +7,8 @@
  * may lack a protection, so a project with a protected route also gets `oldRevisions=internal`.
  *
  * A `Member` is one function of the project: a handler, or a gateway that passes requests to handlers. The
- * project's address is the member that has the project's name. A member's `reach` is `open` if anyone may
- * call it, `gateway` if a gateway serves its routes, and otherwise `closed`.
+ * project's address is the member that has the project's name. A member's `reach` is `open` if it has an
+ * open route, `gateway` if a gateway serves its routes, and otherwise `closed`.
  */
 import type { LambdaRoute, ProjectFacts } from '../../../lib/formats.ts';
 import type { Member } from '../../../packaging/lambda-projects/layout.ts';
