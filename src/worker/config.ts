@@ -25,12 +25,19 @@ export interface WorkerConfig {
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];
   readonly heartbeatMs: number;
+  /**
+   * How long a trial, the sandbox with which a deployment tests its code, may wait to become part of the new
+   * revision. After this time plus its start timeout, the worker kills it.
+   */
   readonly trialLifetimeMs: number;
   /** How long sandboxes may finish their requests when the worker stops. With 0, they are killed at once. */
   readonly drainGraceMs: number;
   /** How long a stopping worker first waits for the asynchronous calls in its sandboxes. */
   readonly callGraceMs: number;
-  /** Whether the worker drains itself and leaves the cluster when it stops. */
+  /**
+   * Whether the worker leaves the cluster for good when it stops. It then first has its sandboxes replaced on
+   * other workers.
+   */
   readonly isEphemeral?: boolean;
 }
 
@@ -45,18 +52,21 @@ export const workerDefaults: Omit<WorkerConfig, 'cluster' | 'id' | 'capacity'> =
 export interface WorkerPorts {
   readonly clock: Clock;
   /**
-   * The source of `clock.wall`, which this role keeps current. Without it, that is the machine's own time.
+   * The estimate of the cluster's time, from which `clock.wall` is read. The worker updates it from the
+   * leader's beacons. Without it, `clock.wall` is the machine's own time.
    */
   readonly clusterTime?: ClusterTime;
   readonly bus: Bus;
+  /** Starts and stops the processes of sandboxes. */
   readonly driver: SandboxDriver;
   readonly artifacts: UnpackedArtifacts;
+  /** Stores the data that must survive a restart, such as the highest fence. */
   readonly state: WorkerStateFile;
   /** Stores the output of sandboxes on disk. Without it, the output is lost when this process ends. */
   readonly output?: OutputFile;
   readonly logExporter?: LogExporter | undefined;
   /**
-   * Decrypts the data that the leader seals for this worker. Without it, a sandbox with secrets fails to
+   * Decrypts the data that the leader encrypts for this worker. Without it, a sandbox with secrets fails to
    * start.
    */
   readonly opener?: SecretOpener;
@@ -65,12 +75,15 @@ export interface WorkerPorts {
    */
   readonly facts?: ProcessFacts;
   /**
-   * The volumes of each function, by its name. `baton dev` sets these instead of volumes that the host
-   * offers.
+   * The volumes (directories for a function's data) of each function, by its name. `baton dev` sets these. In
+   * a cluster, a sandbox gets the volumes that its worker's host offers instead.
    */
   readonly projectVolumes?: ReadonlyMap<string, readonly GrantedVolume[]>;
   readonly logger: Logger;
-  /** Distinguishes two processes that use the same incarnation, the number of one run under this id. */
+  /**
+   * A number that identifies this process. Each start of a worker has a number, its incarnation. The nonce
+   * tells apart two processes that run with the same worker id and incarnation.
+   */
   readonly nonce: number;
   /**
    * Is called when the worker cannot continue, for example because its disk failed or another process runs

@@ -11,6 +11,9 @@ import type { WorkerEffect } from '../core/worker/types.ts';
 import type { Clock } from '../ports/system.ts';
 
 type Write = Extract<WorkerEffect, { kind: 'persist' }>;
+/**
+ * An effect other than a write of the state file, such as a report to the leader or the start of a sandbox.
+ */
 export type Action = Exclude<WorkerEffect, Write>;
 
 interface EffectQueueOptions {
@@ -27,12 +30,16 @@ export class EffectQueue {
   /** The effects that are not done yet. A write stays at the head while it runs. */
   #effects: WorkerEffect[] = [];
   #isWriting = false;
+  /** Whether the running write is overdue. */
   #isStalled = false;
 
   constructor(options: EffectQueueOptions) {
     this.#options = options;
   }
 
+  /**
+   * Whether the worker's current fence is on disk, which it is if no write of a fence is queued or running.
+   */
   get isFenceDurable(): boolean {
     return !this.#effects.some((one) => one.kind === 'persist' && one.change === 'fence');
   }

@@ -12,10 +12,14 @@ import { within } from '../lib/waiting.ts';
 import type { ExportedLine, LogExporter } from '../ports/log-exporter.ts';
 import type { Clock, Logger, Timer } from '../ports/system.ts';
 
+/** Lines wait for this time before they are sent, unless they fill a batch sooner. */
 const EVERY_MS = 1_000;
 const CLOSE_MS = 2_000;
 const WARN_EVERY_MS = 60_000;
-/** With attributes and in any encoding, a batch stays below the 4 MiB that collectors accept by default. */
+/**
+ * The size of the lines that are sent in one request, a batch. Even with the lines' attributes and in any
+ * encoding, the request stays below the 4 MiB that collectors accept by default.
+ */
 const BATCH_SIZE = 524_288;
 
 export class OutputExport {
@@ -27,6 +31,7 @@ export class OutputExport {
   readonly #queues: LineQueues<ExportedLine>;
   #timer: Timer | undefined;
   #sending: Promise<void> | undefined;
+  /** The time before which no further warning about dropped lines is logged. */
   #quietUntilMs = 0;
 
   constructor(exporter: LogExporter, { clock, logger }: { clock: Clock; logger: Logger }) {
@@ -68,6 +73,7 @@ export class OutputExport {
     }));
   }
 
+  /** Sends one batch. Each function in turn may fill an equal share of the room that is left. */
   async #sendBatch(): Promise<void> {
     const waiting = this.#queues.all();
     const batch: ExportedLine[] = [];

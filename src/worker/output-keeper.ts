@@ -25,7 +25,10 @@ const EVERY_MS = 1_000;
 const IDLE_MS = 60_000;
 /** When the buffer has grown by this size, it is written without waiting for the timer. */
 const URGENT_SIZE = 1_048_576;
-/** A longer search continues on the next page, because the leader waits only briefly. */
+/**
+ * The longest time for one search. The leader waits only briefly for a reply, so a longer search returns the
+ * lines found so far, and continues with the next query.
+ */
 const SEARCH_MS = 300;
 
 type Ports = Pick<WorkerPorts, 'clock' | 'clusterTime' | 'logger' | 'output' | 'logExporter'>;
@@ -45,6 +48,7 @@ export class OutputKeeper {
   #changes: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #idleTimer: Timer | undefined;
+  /** The number of writes that are queued or running. */
   #writes = 0;
   /** The size of the buffer at which the next write does not wait for the timer. */
   #urgentSize = URGENT_SIZE;
@@ -58,6 +62,7 @@ export class OutputKeeper {
     this.#export = ports.logExporter && new OutputExport(ports.logExporter, ports);
     if (ports.output === undefined) return;
     const { cursor } = logs;
+    // The file lists the sandboxes that were running if the previous process crashed. Each gets a last line.
     void this.#change(async (file) => {
       for (const lost of await file.crashes.begin(ports.clock.wall(), cursor)) this.#logLoss(lost);
     });
@@ -86,8 +91,8 @@ export class OutputKeeper {
   }
 
   /**
-   * Assigns the lines of a trial sandbox or a release command to the function that has now been created or
-   * updated.
+   * Assigns the lines of a sandbox to the function that a deployment has now created or updated. The sandbox
+   * ran before that: as the trial that tests the new code, or for the deployment's release command.
    */
   adopt(sandbox: SandboxId, uid: FunctionUid): void {
     this.#logs.belongsTo(sandbox, { ...this.#logs.sourceOf(sandbox), uid });
@@ -95,8 +100,8 @@ export class OutputKeeper {
   }
 
   /**
-   * Schedules a write, which also updates the file's list of open sandboxes. Call this when a sandbox may
-   * have started or ended.
+   * Schedules a write, which also updates the file's list of running sandboxes, from which the next start
+   * learns what a crash has ended. Call this when a sandbox may have started or ended.
    */
   onSandboxes(): void {
     this.#soon();
@@ -128,8 +133,8 @@ export class OutputKeeper {
     if (this.#loading !== undefined) await within(clock, SEARCH_MS, this.#loading);
     const search = new LogSearch(query);
     if (this.#loading !== undefined) {
-      // The file is still loading. The reply shows that the search has not advanced, so the leader withholds
-      // the lines of other workers.
+      // The file is still loading, so the reply has no lines and shows that the search has not advanced. The
+      // leader, which merges the replies of all workers, then withholds the lines of the others.
       const reachedMs = query.before === undefined ? 0 : clock.wall();
       const cursor = query.before ?? query.after;
       return { ...search.reply(), cursor, more: true, reachedMs, end: this.#logs.cursor };
@@ -185,7 +190,10 @@ export class OutputKeeper {
     this.#afterWrite();
   }
 
-  /** Saves batches of each function in turn, until as much is saved as the buffer had at the start. */
+  /**
+   * Saves the unsaved lines in batches of up to `file.batchBytes`, one for each function in turn. The number
+   * of rounds is set by the buffer's size at the start, so that new lines cannot prolong the write for ever.
+   */
   async #saveAll(file: OutputFile): Promise<void> {
     for (let turns = Math.ceil(this.#logs.size / file.batchBytes); turns > 0; turns--) {
       const failures: unknown[] = [];
@@ -206,6 +214,7 @@ export class OutputKeeper {
     }
   }
 
+  /** Plans the next write: by the buffer's size, soon if lines are unsaved, and otherwise after `IDLE_MS`. */
   #afterWrite(): void {
     if (this.#isClosed) return;
     const hasLines = this.#logs.unsaved().length > 0;
@@ -215,6 +224,7 @@ export class OutputKeeper {
     this.#idleTimer = this.#ports.clock.after(IDLE_MS, () => void this.#write());
   }
 
+  /** Deletes a function's lines from the buffer and the file. Unlike `#change`, it rejects if that fails. */
   #purge(uid: FunctionUid): Promise<void> {
     const { output } = this.#ports;
     const purged = this.#changes.then(async () => {

@@ -1,9 +1,11 @@
 /**
- * Fetches code before a sandbox needs it, one artifact at a time. worker.ts passes it the leader's prefetch
- * commands. The next report shows a success to the leader, and a failure is only logged.
+ * Fetches code (an artifact or a container image) into a worker's cache before a sandbox needs it, one at a
+ * time. worker.ts passes it the leader's prefetch commands. The worker's next report shows a success to the
+ * leader, and a failure is only logged.
  *
- * The leader has each serving image or large artifact fetched by a worker on a second host, or else by a
- * second worker, if that evicts nothing.
+ * The leader sends such commands for the images and large artifacts of revisions that serve requests, so that
+ * a second worker has them too. It prefers a worker on another host. A prefetch evicts nothing from the
+ * cache.
  */
 import type { Prefetch } from '../core/model/messages/command.ts';
 import type { Code } from '../core/model/function.ts';
@@ -34,6 +36,9 @@ export class Prefetcher {
     this.#onFetched = onFetched;
   }
 
+  /**
+   * Queues a command. It is ignored if the queue is full, or if this worker's sandboxes need no artifacts.
+   */
   add(command: Prefetch): void {
     const { size } = this.#queue;
     if (!this.#ports.driver.needsArtifacts || size >= limits.artifactsPerWorker) return;

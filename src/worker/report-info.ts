@@ -6,6 +6,9 @@
 import type { InfoSchedule } from '../core/model/messages/process-info.ts';
 import type { WorkerReport } from '../core/model/messages/worker-report.ts';
 
+/**
+ * Returns the report, with the facts added if they are due. A hello contains a heartbeat, which gets them.
+ */
 export function withInfo(report: WorkerReport, schedule: InfoSchedule, nowMs: number): WorkerReport {
   if (report.kind === 'heartbeat') return schedule.addTo(report, nowMs);
   if (report.kind !== 'hello') return report;

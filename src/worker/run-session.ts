@@ -1,11 +1,12 @@
 /**
- * The worker's side of one command that runs in a sandbox of its own: a one-off run, or a deployment's
- * release command (ADR 58). run-sessions.ts creates the session, and sandbox-runner.ts starts the sandbox.
+ * The worker's side of one command that runs in a sandbox of its own (ADR 58). The command is either a
+ * one-off run that a user starts, or a release command, which runs as a step of a deployment. run-sessions.ts
+ * creates the session, and sandbox-runner.ts starts the sandbox.
  *
  * The command starts only when the leader sends `begin`. The session then enforces its timeout, passes on its
  * input, and buffers its output and its end for the leader's requests (`exchange`). A run is attached if a
- * client reads its output, and it is stopped if that client stops asking. All this state is here and not in
- * the leader, so a failover loses nothing.
+ * client reads its output through the leader, and it is stopped if that client stops asking. All this state
+ * is here and not in the leader, so a failover loses nothing.
  */
 import type {
   InputChunk,
@@ -25,7 +26,10 @@ import type { Clock, Timer } from '../ports/system.ts';
 
 /** The longest time for which a request waits for one thing, such as output or the command's end. */
 const POLL_MS = 5_000;
-/** A request costs more than its bytes, so a reply with this much output waits briefly until it is full. */
+/**
+ * Once `bytes` of output are buffered, a reply waits up to `waitMs` for more. Each request has a fixed cost,
+ * so large output is cheaper in fewer and fuller replies.
+ */
 const BULK = { bytes: 16_384, waitMs: 10 } as const;
 const ENCODER = new TextEncoder();
 
@@ -37,9 +41,12 @@ export class RunSession {
   readonly #output = new TaskOutput();
   /** The callbacks of `#until`. Each is called after every change. */
   readonly #waiters = new Set<() => void>();
+  /** `created` means that `hold` waits for the leader's `begin`. `begun` means that this wait is over. */
   #phase: 'new' | 'created' | 'begun' = 'new';
   #streams: TaskStreams | undefined;
+  /** The number of output streams (stdout and stderr) that have not ended. */
   #openOutputs = 0;
+  /** The number of the last chunk of input that was accepted. */
   #inputSeq = 0;
   #isWriting = false;
   /** Whether nobody will read the output any more. */
@@ -47,6 +54,7 @@ export class RunSession {
   /** The reason why this worker has stopped the command, if it has. */
   #verdict: Omit<TaskEnd, 'log'> | undefined;
   #end: TaskEnd | undefined;
+  /** Whether a reply has delivered the last output together with the command's end. */
   #wasRead = false;
   #timeout: Timer | undefined;
   /**
@@ -73,7 +81,7 @@ export class RunSession {
     return name === this.task.function && (!this.#origin.isAttached || token === this.#origin.token);
   }
 
-  /** Resolves when the command may begin, or is canceled. */
+  /** Waits before the sandbox starts, until the leader sends `begin` or `cancel` is called. */
   async hold(): Promise<void> {
     if (this.#phase !== 'new') return;
     this.#phase = 'created';
@@ -81,14 +89,13 @@ export class RunSession {
     await this.#until(() => this.#phase !== 'created');
   }
 
-  /**
-   * Ends the wait of `hold`, because the core no longer wants the sandbox. The command then does not start.
-   */
+  /** Ends the wait of `hold`, because the worker is killing the sandbox. The command then does not start. */
   cancel(): void {
     this.#phase = 'begun';
     this.#changed();
   }
 
+  /** Takes the input and output streams of the started command, and begins to read its output. */
   attach(streams: TaskStreams): void {
     this.#streams = streams;
     this.#openOutputs = 2;
@@ -98,8 +105,8 @@ export class RunSession {
   }
 
   /**
-   * Takes a line of the sandbox's log. The client of a release command gets it too, but must not delay the
-   * command, so the oldest output is dropped when the buffer is full.
+   * Takes a line of the sandbox's log, and adds it to the output if this is a release command. A slow client
+   * must not delay that command, so the oldest output is dropped when the buffer is full.
    */
   onLine(stream: OutputChunk['stream'], text: string): void {
     if (this.task.kind !== 'release') return;
@@ -126,7 +133,11 @@ export class RunSession {
     this.#abandon();
   }
 
-  /** Carries out one request of the leader. This is a long poll: it may wait for output or for the end. */
+  /**
+   * Carries out one request of the leader. This is a long poll: it may wait for output or for the end.
+   * `readAt` is the number of the first output chunk that the client lacks, and `size` is that of the
+   * client's terminal.
+   */
   async exchange({ begin, readAt, awaitsEnd, input, size }: TaskRequest): Promise<TaskReply> {
     if (begin === true) this.#begin();
     if (size !== undefined && (await this.#until(() => this.#hasStarted(), POLL_MS)))
@@ -177,6 +188,7 @@ export class RunSession {
     });
   }
 
+  /** Stops the command, unless it has ended, and records the reason to report. */
   #giveUp(verdict: Omit<TaskEnd, 'log'>): void {
     if (this.#end !== undefined) return;
     this.#verdict ??= verdict;
@@ -193,6 +205,7 @@ export class RunSession {
     this.#changed();
   }
 
+  /** Copies one output stream into the buffer, and pauses while that is full. */
   async #pump(stream: OutputChunk['stream'], source: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       for await (const data of source) {

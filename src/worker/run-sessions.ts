@@ -1,7 +1,11 @@
 /**
- * The sessions (run-session.ts) of a worker's one-off runs and release commands. sandbox-runner.ts opens and
- * ends them, and worker.ts passes on the leader's requests, which are sealed (encrypted) for this worker. A
- * session outlives its sandbox for a while, so that a client can still read the output and the exit status.
+ * The sessions (run-session.ts) of the commands that run in a worker's sandboxes: one-off runs that users
+ * start, and release commands, which are a step of a deployment. A session buffers its command's output and
+ * exit status, for which a client asks through the leader.
+ *
+ * sandbox-runner.ts opens and ends the sessions, and worker.ts passes on the leader's requests, which are
+ * sealed (encrypted) for this worker. A session outlives its sandbox for a while, so that a client can still
+ * read it.
  */
 import type { CreateSandbox } from '../core/model/messages/command.ts';
 import type { TaskEnd, TaskReply } from '../core/model/task.ts';
@@ -15,6 +19,7 @@ import { RunSession } from './run-session.ts';
 
 /** An ended command is remembered for this time, in which a client that was cut off can ask for its end. */
 const REMEMBERED_MS = 600_000;
+/** The reply if there is no such session, or the request may not access it. */
 const UNKNOWN: TaskReply = { isKnown: false, inputSeq: 0, outputAt: 0, output: [] };
 
 export class RunSessions {
@@ -48,8 +53,8 @@ export class RunSessions {
     const group = `${session.task.function} ${session.task.kind}`;
     const expiries = this.#ended.get(group) ?? new Map<SandboxId, Timer>();
     if (expiries.has(sandbox)) return session.ended(end);
-    // Each session may buffer `limits.runOutputBytes`, so their number is limited. One that no client needs
-    // goes first.
+    // Each session may buffer `limits.runOutputBytes`, so the number of ended sessions in a group is limited.
+    // A session that no client needs is removed first, and otherwise the oldest.
     if (expiries.size >= limits.rememberedRuns) {
       const ids = [...expiries.keys()];
       this.#forget(group, ids.find((id) => this.#sessions.get(id)?.isDone) ?? ids[0] ?? sandbox);

@@ -13,8 +13,8 @@ import type { WorkerPorts } from './config.ts';
  */
 const NOTICE_MS = 100;
 /**
- * A count of zero is trusted only after this time, because the leader learns of a call with the next report
- * of its data plane.
+ * A count of zero is trusted only after this time from the start of the wait. A call may have just begun, and
+ * the leader learns of it only with the next report of the data plane that runs it.
  */
 const REPORT_MS = 300;
 /** The wait for the leader's first count is short, because there may be no leader. */
@@ -26,13 +26,15 @@ interface Stopping {
   readonly core: WorkerCore;
   /** The longest time to wait for the calls. */
   readonly limitMs: number;
+  /** Makes the worker send the reports that its core has produced. */
   readonly flush: () => void;
   /** Is called with the number of sandboxes that have calls, about once a second. */
   readonly onWait: (sandboxes: number) => void;
 }
 
 /**
- * Waits until no call runs, the leader is silent, no sandbox is left, or `limitMs` has passed.
+ * Announces that the worker is leaving, and waits until no call runs, the leader is silent, no sandbox is
+ * left, or `limitMs` has passed.
  * @returns the last time at which a call ran, or else the start of the wait
  */
 export async function leaveAfterCalls(
@@ -42,8 +44,8 @@ export async function leaveAfterCalls(
   const startMs = clock.now();
   let busyMs: number | undefined;
   const announce = (): void => {
-    // The leader responds to each heartbeat, and `leave` hastens one. Later ones come at their usual
-    // interval.
+    // The leader responds to each heartbeat with a count, and `leave` makes the next heartbeat due early.
+    // That is done only at first. Later heartbeats are sent at their usual interval.
     if (clock.now() - startMs < FIRST_ANSWER_MS) core.leave();
     flush();
   };

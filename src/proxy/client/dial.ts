@@ -13,6 +13,7 @@ import { SandboxSocket } from './sandbox-socket.ts';
 import { dialTls, isTls, type TlsClient } from './tls-dial.ts';
 
 export interface DialOptions {
+  /** The resolver for the host names in addresses. */
   readonly names: HostNames;
   /** This process's TLS identity, which `tls:` addresses require. */
   readonly identity?: TlsClient | undefined;

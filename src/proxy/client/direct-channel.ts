@@ -1,7 +1,11 @@
 /**
- * Joins an `EntrySocket` to a socket that a worker on the same host has connected to the sandbox and handed
- * over (handover.ts). The bytes then bypass the TLS connection to the worker. entry-connection.ts puts this
- * channel in place of the relayed stream, and it reports the same events as that stream would.
+ * Lets a data plane exchange bytes with a sandbox directly, if the sandbox's worker is on the same host.
+ *
+ * With TLS, a connection to a sandbox (an `EntrySocket`) normally sends its bytes through a stream of one
+ * multiplexed connection to the worker, which relays them. A worker on the same host can instead connect a
+ * socket to the sandbox, and hand that socket over (handover.ts). This file wraps the handed socket as a
+ * `Channel`, the interface through which an `EntrySocket` sends. entry-connection.ts puts the channel in
+ * place of the stream, and it reports the same events as the stream would.
  */
 import type { HostNames } from '../../os/host-names.ts';
 import { EMPTY } from '../mux/frames.ts';
@@ -11,8 +15,8 @@ import { SandboxSocket } from './sandbox-socket.ts';
 
 /**
  * Returns the channel through which `user` reads and writes the handed socket.
- * @param stream stays open for as long as the socket, which is thus retired and lost together with the
- * stream's connection
+ * @param stream is the multiplexed stream that the channel replaces. It stays open without data for as long
+ * as the socket. So the socket still learns when the connection to the worker is replaced or lost.
  */
 export function directChannel(
   handed: HandedSocket,
@@ -21,6 +25,7 @@ export function directChannel(
   names: HostNames,
 ): Channel {
   const sandbox: SandboxSocket = new SandboxSocket(handed, names, (bytes) => {
+    // The bytes are copied, because a `SandboxSocket` reuses its read buffer.
     if (!user.onData(Buffer.from(bytes))) sandbox.pause();
   });
   const onDrain = (): void => user.onDrain();

@@ -3,7 +3,8 @@
  * to its sandboxes. dial.ts and h2-session.ts call it.
  *
  * Each connection to a sandbox is a stream of one multiplexed connection to the worker (entry-connection.ts).
- * Otherwise every cold start would pay for a TLS handshake (ADR 56).
+ * Otherwise every cold start would pay for a TLS handshake (ADR 56). A multiplexed connection is retired when
+ * it is to be replaced: it gets no new streams, and closes after its last one.
  */
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
 import { EntryConnection, type EntryOptions } from './entry-connection.ts';
@@ -22,7 +23,8 @@ export class Entries {
 
   /**
    * Returns a socket to the sandbox, or undefined if the address is not behind an entry.
-   * @param onOpen is never called within this call
+   * @param onOpen is called when the worker has connected to the sandbox, and never before `dial` has
+   * returned
    */
   dial(address: SandboxAddress, onOpen: () => void): EntrySocket | undefined {
     const listener = listenerOf(address);
@@ -34,8 +36,8 @@ export class Entries {
   }
 
   /**
-   * Retires the connection to a worker whose probes get no response, so that later streams use a new one. The
-   * old connection is destroyed if it stays silent for `lostMs`.
+   * Retires the connection to a worker that does not respond to probes (checks of its reachability), so that
+   * later streams use a new connection. The old one is destroyed if it stays silent for `lostMs`.
    */
   reconnect(address: SandboxAddress, lostMs: number): void {
     this.#connections.get(listenerOf(address) ?? '')?.onSilence(lostMs);
@@ -47,6 +49,7 @@ export class Entries {
     for (const connection of this.#connections.values()) connection.retire();
   }
 
+  /** Adds the socket to the current connection to the entry at `listener`, or else to a new connection. */
   #place(listener: string, socket: EntrySocket): void {
     const current = this.#connections.get(listener);
     if (current?.takesStreams === false) current.retire();

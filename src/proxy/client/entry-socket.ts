@@ -15,14 +15,22 @@ export type Channel = Pick<MuxStream, 'write' | 'end' | 'resume' | 'close' | 're
  */
 export const RETIRED = 'retired';
 
+/**
+ * The methods named `on…` receive the events of the channel. Those with an underscore implement Node's
+ * `Duplex`.
+ */
 export class EntrySocket extends Duplex implements StreamEvents {
+  /** The id of the sandbox. */
   readonly sandbox: string;
   /** The channel is undefined while the socket waits for a connection to the worker. */
   channel: Channel | undefined = undefined;
+  /** Whether the worker has accepted the stream, which means that it has connected to the sandbox. */
   isOpen = false;
   bytesRead = 0;
   readonly #onOpen: () => void;
+  /** The callback of the write or end that waits for the channel to drain. */
   #onWritten: (() => void) | undefined = undefined;
+  /** Whether the channel is paused, because the reader has not taken the last bytes yet. */
   #isFull = false;
   #hasEnded = false;
   #isAborted = false;
@@ -32,7 +40,7 @@ export class EntrySocket extends Duplex implements StreamEvents {
    * nothing has reached the sandbox.
    */
   constructor(sandbox: string, onOpen: () => void) {
-    // Unread data stays in the channel, which withholds the sender's credit for it.
+    // The smallest read buffer leaves unread data in the channel, whose flow control then pauses the sender.
     super({ allowHalfOpen: false, readableHighWaterMark: 1 });
     this.sandbox = sandbox;
     this.#onOpen = onOpen;
@@ -56,7 +64,8 @@ export class EntrySocket extends Duplex implements StreamEvents {
   }
 
   onEnd(): void {
-    // A handed socket also ends when its sandbox dies with the worker. That must not complete a response.
+    // A socket that the worker has handed over also ends when its sandbox dies with the worker. Such an end
+    // after an abort is ignored, because it would make a truncated response look complete.
     if (this.#isAborted) return;
     this.#hasEnded = true;
     this.push(null);
@@ -72,8 +81,8 @@ export class EntrySocket extends Duplex implements StreamEvents {
     if (this.#isAborted || this.destroyed) return;
     this.#isAborted = true;
     this.channel?.reset();
-    // Only the sandbox's own reset is ECONNRESET: after an upload, that code may end a complete response
-    // (h1-connection.ts).
+    // The code ECONNRESET is used only if the sandbox itself has reset the connection. After an upload,
+    // h1-connection.ts may take that code for the end of a complete response.
     const error =
       abort.kind === 'lost'
         ? new Error('the connection to the worker was lost')
@@ -92,7 +101,7 @@ export class EntrySocket extends Duplex implements StreamEvents {
   override _read(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
-    // Node calls this before it emits the buffered chunk.
+    // Node calls `_read` before it emits the buffered chunk, so the channel resumes a tick later.
     process.nextTick(() => this.channel?.resume());
   }
 

@@ -36,11 +36,13 @@ export class RequestWriter implements ByteSink {
   readonly #outbox: Outbox;
   readonly #request: UpstreamRequest;
   readonly #onBroken: () => void;
+  /** The bytes of the body that are still to come. It is infinite if the length is unknown. */
   #left: number;
   #isChunked: boolean;
   #isTunnel = false;
   #stopped = false;
   #finished = false;
+  /** Whether the body is paused until the socket drains. */
   #blocked = false;
   #isBodyStarted = false;
   #waitedMs = 0;
@@ -70,6 +72,7 @@ export class RequestWriter implements ByteSink {
     return waitedMs;
   }
 
+  /** Adds the wait so far to `#waitedMs`, and notes whether a wait for the body continues from now on. */
   #setWaiting(isWaiting: boolean): void {
     if (!isWaiting && this.#waitingSinceMs === undefined) return;
     const nowMs = performance.now();
@@ -81,7 +84,7 @@ export class RequestWriter implements ByteSink {
     const { body, upgrade } = this.#request;
     this.#socket.write(requestHead(this.#request), 'latin1');
     if (body === undefined || upgrade !== undefined) this.#finished = true;
-    // If the socket has failed already, the body stays complete for another sandbox.
+    // If the socket has failed already, the body is left unread, so that it can be sent to another sandbox.
     else if (this.#socket.errored === null) this.#startBody(body);
   }
 

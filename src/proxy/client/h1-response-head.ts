@@ -21,6 +21,7 @@ export interface ResponseHead {
   /** The headers, without `transfer-encoding`. */
   readonly headers: HeaderList;
   readonly framing: Framing;
+  /** Whether the connection may carry another request after this response. */
   readonly keepAlive: boolean;
   /** The time for which the sandbox keeps an idle connection, if it has sent `Keep-Alive: timeout=N`. */
   readonly idleMs: number | undefined;
@@ -30,9 +31,10 @@ export interface ResponseHead {
    */
   readonly saysItStays: boolean;
   /**
-   * Whether the server is gunicorn. It notices that the caller of a stream has left only from a failed write,
-   * so it would never close its side. But its workers and threads limit its requests, so its response to a
-   * later request shows that it has room again.
+   * Whether the server limits its own concurrency, which is assumed of the Python server gunicorn. It notices
+   * that the caller of a streamed response has left only from a failed write, so waiting for it to close the
+   * connection is of no use. Nor is that needed: it responds to a later request only when one of its workers
+   * or threads is free.
    */
   readonly limitsItself: boolean;
 }
@@ -42,6 +44,8 @@ const LENGTH = /^[0-9]{1,15}$/;
 const IDLE = /(?:^|,)\s*timeout=([0-9]{1,6})\s*(?:,|$)/i;
 
 /**
+ * Validates the head of a response, and returns its meaning.
+ * @param method the method of the request
  * @param upgrade the protocol that the request asked to change to
  * @throws ProtocolError
  */
@@ -100,6 +104,7 @@ function checkSwitch(headers: HeaderList, asked: string | undefined): void {
     throw new ProtocolError(`switched to a protocol other than ${asked}`);
 }
 
+/** Returns the framing of the body, given the values of `content-length` and `transfer-encoding`. */
 function frame(
   status: number,
   method: string,

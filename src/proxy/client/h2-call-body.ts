@@ -18,6 +18,7 @@ export class CallBody implements ByteSink {
   readonly #onBroken: () => void;
   /** The current stream, which is undefined between two streams. */
   #stream: ClientHttp2Stream | undefined = undefined;
+  /** The chunks that were read from the source so far. It is undefined once the call cannot be repeated. */
   #replay: Uint8Array[] | undefined = [];
   #replayBytes = 0;
   #trailers: Trailers = [];
@@ -39,6 +40,7 @@ export class CallBody implements ByteSink {
     return this.#replay !== undefined;
   }
 
+  /** Sends the body on this stream: first the retained chunks, and then the rest as the source gives it. */
   sendOn(stream: ClientHttp2Stream): void {
     this.#stream = stream;
     stream.once('wantTrailers', () => stream.sendTrailers(fieldsOf(this.#trailers)));

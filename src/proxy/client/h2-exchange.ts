@@ -21,7 +21,9 @@ import type { H2Windows } from '../common/h2-windows.ts';
 export interface Carrier {
   readonly client: ClientHttp2Session;
   readonly windows: H2Windows;
-  /** The last stream that the sandbox will process. */
+  /**
+   * The id of the last stream that the sandbox will process. It is infinite until the sandbox sends GOAWAY.
+   */
   readonly lastStreamId: number;
   reset(stream: ClientHttp2Stream, code: number): void;
   /** Calls `run` once the sandbox has read all that was sent until now, or the session has ended. */
@@ -29,6 +31,10 @@ export interface Carrier {
   breakOff(): void;
 }
 
+/**
+ * The state of a call. `waiting` has no stream yet, `head` waits for the response head, and `body` reads the
+ * body. A call that is `given-up` was cancelled or has failed, and is `over` once `onDone` has been called.
+ */
 type Phase = 'waiting' | 'head' | 'body' | 'given-up' | 'over';
 
 const NOTHING = (): void => undefined;
@@ -44,6 +50,7 @@ export class H2Exchange implements Exchange {
   #queue: Set<H2Exchange> | undefined = undefined;
   /** Resets the call's current stream. */
   #reset: (code: number) => void = NOTHING;
+  /** The body of the response. */
   #answer: BodyPipe = new BodyPipe(NOTHING, NOTHING);
   /** The response's trailers. The list is empty if the head was the whole response. */
   #trailers: Trailers | undefined = undefined;
@@ -149,7 +156,8 @@ export class H2Exchange implements Exchange {
     const phase = this.#phase;
     this.#giveUp();
     if (phase === 'body') this.#answer.end(statusTrailers(UNAVAILABLE, error.message));
-    // The part of the body that was read is gone, so the call cannot be sent elsewhere (HX2).
+    // If a part of the request's body was read already, that part is gone. The failure is then `lost`, so
+    // that the call is not sent elsewhere (HX2).
     else if (phase === 'waiting')
       this.#handlers.onFailure(this.#upload?.isStarted === true ? 'lost' : failure, error);
     else if (phase === 'head') this.#handlers.onFailure(failure, error);
@@ -173,6 +181,10 @@ export class H2Exchange implements Exchange {
     this.#handlers.onResponse(statusOf(raw), listOf(raw), this.#answer);
   }
 
+  /**
+   * Handles the close of the call's stream. Unless the call has ended already, it is repeated, fails, or gets
+   * a gRPC status.
+   */
   #onClose(carrier: Carrier, stream: ClientHttp2Stream): void {
     const isLost = carrier.client.destroyed;
     if (this.#phase === 'given-up') return this.#linger(carrier);
@@ -191,6 +203,8 @@ export class H2Exchange implements Exchange {
       const isProtocol = 'code' in error && error.code === 'ERR_HTTP2_ERROR';
       this.#handlers.onFailure(isProtocol ? 'protocol' : 'lost', error);
     } else {
+      // The sandbox has reset the stream before any head. The caller gets a head with the matching gRPC
+      // status.
       this.#answer.end();
       const trailers = trailersOfReset(stream.rstCode);
       this.#handlers.onResponse(200, [['content-type', 'application/grpc'], ...trailers], this.#answer);
@@ -232,7 +246,10 @@ export class H2Exchange implements Exchange {
     carrier.afterReading(() => this.#done(true));
   }
 
-  /** Ends the exchange with its only onDone (HX1). */
+  /**
+   * Ends the exchange with its only `onDone` (HX1).
+   * @param finished is false if the sandbox may still be working on the call
+   */
   #done(finished: boolean): void {
     if (this.#phase === 'over') return;
     this.#phase = 'over';

@@ -29,7 +29,10 @@ export class H2Pool {
   readonly #address: SandboxAddress;
   readonly #options: PoolOptions;
   readonly #events: PoolEvents;
-  /** The sessions that are not retired, oldest first. */
+  /**
+   * The sessions that are not retired, oldest first. A retired session finishes its calls, and takes no new
+   * ones.
+   */
   #sessions: H2Session[] = [];
   readonly #waiting = new Set<H2Exchange>();
   #retry: NodeJS.Timeout | undefined = undefined;
@@ -47,7 +50,8 @@ export class H2Pool {
   }
 
   /**
-   * Opens no more sessions, because the address may soon be another sandbox's. The others close when idle.
+   * Stops opening sessions, because the address may soon be another sandbox's. The existing sessions close
+   * when they are idle.
    */
   forget(): void {
     this.#isForgotten = true;
@@ -63,6 +67,10 @@ export class H2Pool {
     }
   }
 
+  /**
+   * Opens another session, if that is allowed and could help.
+   * @param greetingMs how long the server may take to send its first SETTINGS
+   */
   #grow(greetingMs: number): void {
     const live = this.#sessions.filter(({ takesCalls }) => takesCalls);
     if (this.#isForgotten || live.length >= this.#options.sessionsPerAddress) return;
@@ -78,10 +86,15 @@ export class H2Pool {
     this.#events.onOpened(session);
   }
 
+  /**
+   * Removes a session that takes no more calls. If no other takes calls either, the waiting calls are queued
+   * anew, or fail if the session could not be opened.
+   */
   #onRetired(session: H2Session, failure: SessionFailure | undefined): void {
     this.#sessions = this.#sessions.filter((other) => other !== session);
     if (this.#sessions.some(({ takesCalls }) => takesCalls)) {
-      // The server still serves, so the calls keep waiting. It may limit its connections.
+      // Another session still takes calls, so the calls keep waiting. If the retired session never carried a
+      // call, the server may be limiting its connections, and the next attempt is delayed.
       if (!session.wasUsed && this.#waiting.size > 0) this.#retryLater();
       return this.#dispatch();
     }

@@ -60,6 +60,7 @@ export interface SessionEvents {
 }
 
 export class H2Session implements Carrier {
+  /** The id of the last stream that the other side will process, as its GOAWAY has stated. */
   lastStreamId: number = Number.POSITIVE_INFINITY;
   /** Whether the session has carried a call. */
   wasUsed = false;
@@ -70,6 +71,7 @@ export class H2Session implements Carrier {
   #client: ClientHttp2Session | undefined = undefined;
   /** The bytes that the socket had read before HTTP/2 began. They are no sign of a server without HTTP/2. */
   #bytesBefore = 0;
+  /** Whether the greeting has timed out. */
   #isLate = false;
   #isForgotten = false;
   #streams = 0;
@@ -98,7 +100,8 @@ export class H2Session implements Carrier {
     this.#socket.on('error', (error) => {
       this.#error = error;
     });
-    // A session that is still greeting stays in use, because its calls are waiting for it.
+    // An `EntrySocket` emits this event when the multiplexed connection to its worker is being replaced. A
+    // session that is still greeting stays in use, because its calls are waiting for it.
     this.#socket.on(RETIRED, () => {
       if (this.#phase === 'open') this.#closeAfterCalls();
     });
@@ -120,8 +123,8 @@ export class H2Session implements Carrier {
       maxHeaderListPairs: limits.requestHeaderCount,
       settings: { enablePush: false, maxHeaderListSize: limits.requestHeaderBytes },
     });
-    // The stream closes itself at its end. If Node's wrapper shut it down too, a late write would fail an
-    // assertion (`JSStreamSocket.doWrite`).
+    // An `EntrySocket` closes itself at its end. If Node's wrapper around it shut it down too, a late write
+    // would fail an assertion in Node (`JSStreamSocket.doWrite`).
     if (socket instanceof EntrySocket) this.client.socket.allowHalfOpen = true;
     this.client.on('remoteSettings', () => this.#onSettings());
     this.client.on('goaway', (_code: number, lastStreamId: number) => {
@@ -181,6 +184,7 @@ export class H2Session implements Carrier {
     this.client.close();
   }
 
+  /** Calls `run` once the other side has read all that was sent until now, or the session has ended. */
   afterReading(run: () => void): void {
     if (this.client.destroyed) return run();
     this.#toAsk.push(run);
@@ -242,7 +246,10 @@ export class H2Session implements Carrier {
     if (limitMs > 0) this.#timer = setTimeout(() => setImmediate(judge), limitMs);
   }
 
-  /** Notes that the session has become idle, if it has. One timer serves many short idle periods. */
+  /**
+   * Starts the idle timeout if the session has no streams. A timer that is already running is left, so that
+   * one timer serves many short idle periods.
+   */
   #rest(): void {
     if (this.#phase !== 'open' || this.#streams > 0) return;
     if (this.#isForgotten) return this.client.close();
@@ -266,11 +273,13 @@ export class H2Session implements Carrier {
     this.#events.onRetired(failure);
   }
 
+  /** Returns the reason why the session did not open, or undefined if it did. */
   #failure(): SessionFailure | undefined {
     const error = this.#error;
     if (this.#phase === 'open') return undefined;
     if (this.#phase === 'connecting') return { kind: connectFailure(error), error };
     if (this.#isLate) return { kind: 'timeout', error: new Error('the sandbox is not responding') };
+    // The other side has sent bytes but no SETTINGS, so it uses another protocol.
     if (this.#socket.bytesRead > this.#bytesBefore)
       return { kind: 'unsupported', error: new Error(NO_HTTP2) };
     return { kind: 'unsent', error };

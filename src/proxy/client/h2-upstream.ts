@@ -13,6 +13,7 @@ import type { H2Session } from './h2-session.ts';
 export class H2Upstream implements Upstream {
   readonly #options: PoolOptions;
   readonly #pools = new Map<SandboxAddress, H2Pool>();
+  /** The open sessions, including those of pools that have been removed. */
   readonly #all = new Set<H2Session>();
   #isClosed = false;
 
@@ -31,6 +32,7 @@ export class H2Upstream implements Upstream {
     return exchange;
   }
 
+  /** Removes the pool of an address whose endpoint is gone. Its sessions close when they are idle. */
   forget(address: SandboxAddress): void {
     this.#pools.get(address)?.forget();
     // The address may soon be another sandbox's.
@@ -45,6 +47,7 @@ export class H2Upstream implements Upstream {
     return Promise.resolve();
   }
 
+  /** Adds a call to the pool of its address, unless it has been cancelled meanwhile. */
   #enter(exchange: H2Exchange): void {
     if (!exchange.isWaiting) return;
     if (this.#isClosed) return exchange.fail('unsent', new Error('the client is closed'));

@@ -1,9 +1,11 @@
 /**
- * Sends one probe to a peer: a worker or another data plane. It implements `Upstream.probe` for upstream.ts.
- * Probes take the same way as requests, so they also find closed ports and bad certificates.
+ * Sends one probe, a check of whether a peer can be reached. The peer is a worker or another data plane. This
+ * file implements `Upstream.probe` for upstream.ts. Probes take the same way as requests, so they also find
+ * closed ports and bad certificates.
  *
  * The result is evidence about the peer's host. A response, and even a refusal, is an `answer`. A timeout or
- * an unreachable network is `silence`. A failure of this process, or of the name lookup, is `none`.
+ * an unreachable network is `silence`. A failure of this process, or of the name lookup, is `none`. A peer
+ * that responds may also send its uptime, which the result then includes.
  */
 import type { ConnectionCheck } from '../../core/model/messages/condition.ts';
 import { explain } from '../../lib/errors.ts';
@@ -14,7 +16,10 @@ import type { ConnectionOptions } from './h1-connection.ts';
 import { connectFailure } from './sandbox-socket.ts';
 import { isTls, NO_SANDBOX, PROBE_ID } from './tls-dial.ts';
 
-/** A probe ends before the timeout of its connection, which would look like a refusal. */
+/**
+ * The part of the connect timeout that a probe may take. The probe must time out first, because a connection
+ * that is closed for its own timeout would look like a refusal.
+ */
 const SHARE_OF_CONNECT_TIMEOUT = 6 / 7;
 const NO_ANSWER: ReadonlySet<string> = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ETIMEDOUT']);
 
@@ -51,8 +56,9 @@ function resultOf(error: NodeJS.ErrnoException): ProbeResult {
 }
 
 /**
- * Probes a worker, and returns a function that gives the probe up. With TLS, the worker's listener refuses a
- * stream on the connection that requests use. Without TLS, the worker closes a new connection.
+ * Probes a worker, and returns a function that gives the probe up. With TLS, the probe asks for the sandbox
+ * `PROBE_ID`, which does not exist, over the connection that requests use. The worker's refusal is the
+ * response. Without TLS, the probe opens a new connection, which the worker closes.
  */
 function probeWorker(
   { id, address }: ConnectionCheck,
@@ -69,7 +75,8 @@ function probeWorker(
     answer(bytes.toString()),
   );
   socket.on('error', (error: NodeJS.ErrnoException) => {
-    // Without TLS, a refusal shows that the range of the sandboxes' ports is open.
+    // Without TLS, the probed port stands for the ports of the worker's sandboxes. A refusal shows that
+    // packets reach them, so it is not reported as an error.
     const isOpenRange = !isTls(address) && (error.code === 'ECONNREFUSED' || error.code === 'ECONNRESET');
     if (isOpenRange || error.message === NO_SANDBOX || readUptime(error.message) !== undefined)
       answer(error.message);
@@ -102,7 +109,8 @@ function probeDataPlane(address: string, upstream: Upstream, end: OnResult): () 
   );
   return () => {
     exchange.cancel();
-    // A host that restarts would reset the idle connections under the next requests.
+    // The silent host may be restarting. It would then reset the idle connections when the next requests use
+    // them, so they are closed now.
     upstream.forget(address);
   };
 }

@@ -27,7 +27,10 @@ export class SandboxSocket extends Socket {
   readonly #isTcp: boolean;
   #hasFailed = false;
 
-  /** @param onBytes receives a buffer that is overwritten after the call */
+  /**
+   * Connects to an address, or wraps a connected socket that a worker has handed over to this process.
+   * @param onBytes receives a buffer that is overwritten after the call
+   */
   constructor(target: SandboxAddress | HandedSocket, names: HostNames, onBytes: (bytes: Buffer) => void) {
     // Unlike `data` events, `onread` continues after a failed write.
     const onread = {
@@ -75,10 +78,12 @@ export class SandboxSocket extends Socket {
 
   /** Reports how the sandbox's bytes have ended, for a reader that passes them on. */
   onceOver(report: (how: 'end' | 'reset') => void): void {
-    // A unix socket is reset only because a request was left unread.
+    // A close without an orderly end is a reset, except on a unix socket. That is reset only because the
+    // sandbox left a request unread, so its response is complete.
     const onClose = (): void => report(this.#isTcp ? 'reset' : 'end');
     this.once('close', onClose).once('end', () => {
-      // The sandbox's kernel would reset a request that arrives after the close.
+      // If the sandbox closed before the request reached it, its kernel would reset the request. So this end
+      // is reported as a reset too.
       if (this.endedBeforeRequest()) {
         this.destroy();
         return;
@@ -125,6 +130,7 @@ export function connectFailure(error: Error): UpstreamFailure {
   return LOCAL_FAILURES.has(code) || syscall === 'getaddrinfo' ? 'unsent' : 'refused';
 }
 
+/** Converts a `unix:` or `tcp:` address into the options of Node's `connect`. */
 export function socketAddress(address: SandboxAddress): { path: string } | HostPort {
   if (address.startsWith('unix:')) return { path: address.slice(5) };
   assert(address.startsWith('tcp:') && address.lastIndexOf(':') > 4, `a sandbox address, not ${address}`);

@@ -20,8 +20,9 @@ import type { Identity } from '../../tls/identity.ts';
 export const PROBE_MS = 30_000;
 
 /**
- * The sandbox id that probes ask for. No sandbox has it, so an entry refuses it once it has accepted the
- * certificate. The entry sends its uptime as the reason.
+ * The sandbox id that a probe asks for, when a data plane checks whether it can reach a worker. No sandbox
+ * has this id, so an entry refuses it once it has accepted the certificate. The entry sends its uptime as the
+ * reason.
  */
 export const PROBE_ID = 'probe';
 
@@ -35,8 +36,8 @@ export const NO_SANDBOX = 'the sandbox does not accept connections';
 export const OVERLOADED = 'there is no room for a connection';
 
 /**
- * The part of this process's TLS identity that a client needs: it begins TLS on a connection, and logs
- * failures.
+ * The part of this process's TLS identity that a client needs. `secure` begins TLS on a connection, and
+ * `tell` logs a failure. `context` changes when the TLS files are reloaded.
  */
 export type TlsClient = Pick<Identity, 'secure' | 'tell'> & Partial<Pick<Identity, 'context'>>;
 
@@ -74,8 +75,8 @@ export function connectTls(
 }
 
 /**
- * Returns the error for an entry's refusal, and logs it unless the sandbox has ended or it responds to a
- * probe.
+ * Returns the error for an entry's refusal. It also logs the refusal, unless the sandbox has ended or the
+ * refusal is the response to a probe.
  */
 export function refusalError(reason: string, listener: string, identity: TlsClient): Error {
   if (reason !== NO_SANDBOX && readUptime(reason) === undefined)

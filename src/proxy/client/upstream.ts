@@ -30,13 +30,17 @@ export interface UpstreamOptions extends ConnectionOptions {
   readonly connectionsPerAddress: number;
   /** The most HTTP/2 connections to one address. Further gRPC calls wait once all of them are full. */
   readonly sessionsPerAddress: number;
-  /** Whether to ask the workers of this host for connected sockets, which saves the TLS hop (ADR 87). */
+  /**
+   * Whether to ask the workers of this host to hand over sockets that are connected to their sandboxes. The
+   * bytes then bypass the TLS connection to the worker (ADR 87).
+   */
   readonly takesSockets: boolean;
 }
 
 export const UPSTREAM_DEFAULTS: UpstreamOptions = {
   names: hostNames,
-  // A full backlog drops the first packet, and TCP repeats it after one second and after three.
+  // A server with a full backlog drops the first packet of a connection. TCP repeats that packet after one
+  // second and after three, and this timeout allows for both.
   connectTimeoutMs: 3_500,
   idleMs: 30_000,
   silentIdleMs: 1_000,
@@ -53,14 +57,21 @@ const SWEEP_MS = 50;
 /** A connection that is still open this long after its response was not closed because of that response. */
 const STAYS_MS = 25;
 /**
- * A request with `avoidsIdle` still takes a connection that has been idle for at most this time, which is
- * shorter than any idle timeout. Otherwise frequent requests of that kind would use up the ports.
+ * A request with `avoidsIdle` takes no idle connection, because the server may be closing it. The exception
+ * is a connection that has been idle for at most this time, which is shorter than any idle timeout. Otherwise
+ * frequent requests of that kind would use up the local ports.
  */
 const JUST_USED_MS = 50;
-/** A connection that is opened this soon after a reuse takes the place of a reused one. */
+/**
+ * A connection that is opened within this time after its pool has reused another one is marked with
+ * `followsReuse`. It is taken to stand in for a reused connection.
+ */
 const FOLLOWS_REUSE_MS = 2_000;
 
-/** An exchange from `send` until its end. It has no connection while it waits for one. */
+/**
+ * An exchange (a request and its response) from `send` until its end. `connection` is undefined while it
+ * waits for one.
+ */
 interface Waiting {
   readonly request: UpstreamRequest;
   readonly handlers: UpstreamHandlers;
@@ -85,7 +96,10 @@ interface Pool {
   keepsOpen: boolean;
   /** The time at which a request last got an idle connection. */
   reusedMs: number;
-  /** Half the shortest time after which the server has closed an idle connection. Older ones are not used. */
+  /**
+   * Half the shortest time after which the server has closed an idle connection. A connection that has been
+   * idle for longer is not used.
+   */
   provenIdleMs: number;
   /** Whether the endpoint is gone. No request is expected, so connections close as they become idle. */
   forgotten: boolean;
@@ -156,6 +170,7 @@ export class SocketUpstream implements Upstream {
     return closed;
   }
 
+  /** Returns the pool of an address, which is created if necessary, and no longer counts as forgotten. */
   #pool(address: SandboxAddress): Pool {
     let pool = this.#pools.get(address);
     if (pool === undefined) {
@@ -175,6 +190,7 @@ export class SocketUpstream implements Upstream {
     return pool;
   }
 
+  /** Starts an exchange on an idle or a new connection, or queues it in its pool. */
   #start(waiting: Waiting): void {
     if (waiting.canceled) {
       waiting.handlers.onDone(true);
@@ -196,7 +212,8 @@ export class SocketUpstream implements Upstream {
       }
       idle.destroy();
     }
-    // An idle connection is still being watched (see `keepsOpen`), and no earlier request waits for it.
+    // If an idle connection is still being watched (see `keepsOpen`), and no earlier request waits for it,
+    // this request waits for it instead of opening another.
     const isWatched = idle === undefined && pool.idle.length > pool.waiting.length;
     if (isWatched || pool.all.size >= this.#options.connectionsPerAddress) {
       pool.waiting.push(waiting);
@@ -277,15 +294,16 @@ export class SocketUpstream implements Upstream {
       pool.provenIdleMs = Math.min(pool.provenIdleMs, idledMs / 2);
       if (pool.idle[0] !== undefined) this.#sweepAfter(expiryMs(pool, pool.idle[0]));
     }
-    // A dying process closes its descriptors one by one, which takes a while on a busy machine. The next
-    // request on an idle connection would be lost as well; on a new connection it is refused, and can be sent
-    // elsewhere.
+    // The other idle connections are closed too, because the server may be dying. A dying process closes its
+    // descriptors one by one, which takes a while on a busy machine. The next request on an idle connection
+    // would be lost as well; on a new connection it is refused, and can be sent elsewhere.
     if (closedWhile === 'busy' || isBecauseOfAnswer) for (const idle of [...pool.idle]) idle.destroy();
     const next = pool.waiting.shift();
     if (next !== undefined) this.#start(next);
     else this.#drop(pool);
   }
 
+  /** Removes the pool if it is forgotten, and has neither connections nor waiting requests. */
   #drop(pool: Pool): void {
     const isUnused = pool.forgotten && pool.all.size === 0 && pool.waiting.length === 0;
     if (isUnused && this.#pools.get(pool.address) === pool) this.#pools.delete(pool.address);

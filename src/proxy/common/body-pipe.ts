@@ -8,7 +8,8 @@ import { assert } from '../../lib/assert.ts';
 import type { ByteSink, ByteSource, Trailers } from '../../ports/byte-stream.ts';
 
 /**
- * The bytes that may be buffered before a sink has started. Reading on lets the connection notice its end.
+ * The bytes that may be buffered before a sink has started. The connection keeps reading up to this size, so
+ * that it notices if the other side closes.
  */
 const UNSTARTED_BYTES = 65_536;
 
@@ -22,8 +23,11 @@ export class BodyPipe implements ByteSource {
   #sink: ByteSink | undefined = undefined;
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
+  /** The way in which the connection has ended the body. The sink may not have received that end yet. */
   #end: End | undefined = undefined;
+  /** Whether chunks must be buffered, because the sink has paused or has not started. */
   #blocked = true;
+  /** Whether the sink has received the end or the failure, or has cancelled the body. */
   #over = false;
 
   /**
@@ -95,7 +99,10 @@ export class BodyPipe implements ByteSource {
     else this.#sink?.fail(end.error);
   }
 
-  /** This is a method, because the compiler would assume that calls to the sink leave the field unchanged. */
+  /**
+   * Returns `#over`. A direct read would not do after a call to the sink: the sink may cancel the body, but
+   * the compiler assumes that the field is unchanged.
+   */
   #isOver(): boolean {
     return this.#over;
   }

@@ -34,7 +34,10 @@ export function statusOfReset(code: number): number {
   return STATUS_OF_RESET.get(code) ?? INTERNAL;
 }
 
-/** @param message must be printable ASCII without a percent sign, because it is not encoded */
+/**
+ * Returns the trailers that end a gRPC call with this status.
+ * @param message must be printable ASCII without a percent sign, because it is not encoded
+ */
 export function statusTrailers(status: number, message: string): Trailers {
   return [
     ['grpc-status', String(status)],

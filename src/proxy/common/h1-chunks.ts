@@ -10,6 +10,10 @@ import { CR, HeadParser, isText, LF, ProtocolError, REFUSALS } from './h1-head.t
 
 const SEMICOLON = 0x3b;
 
+/**
+ * The part of the coding that comes next. A state that ends in `-cr` or `-lf` expects a carriage return or a
+ * line feed.
+ */
 type State = 'size' | 'extension' | 'size-lf' | 'data' | 'data-cr' | 'data-lf' | 'trailers' | 'done';
 
 export class ChunkedDecoder {
@@ -19,6 +23,7 @@ export class ChunkedDecoder {
    * far.
    */
   #left = 0;
+  /** The length so far of the line with the chunk's size and extensions. */
   #lineBytes = 0;
   #trailerParser: HeadParser | undefined = undefined;
   /** The trailers that may be forwarded. They are known once `done` is true. */

@@ -13,7 +13,8 @@ import type { HeaderList } from '../../ports/http-front.ts';
 const UNSAFE = /[\0\r\n]/;
 
 /**
- * Above this length, as in a JWT or a cookie, three native searches are faster than the regular expression.
+ * For a text above this length, such as a JWT or a cookie, three calls of `includes` are faster than
+ * `UNSAFE`.
  */
 const SHORT_CHARS = 64;
 
@@ -27,6 +28,7 @@ export function fieldLine(name: string, value: string): string {
   return `${name}: ${value}\r\n`;
 }
 
+/** The headers about the framing and the connection, which `interimHead` does not pass on. */
 const OF_FRAMING: ReadonlySet<string> = new Set([
   'connection',
   'content-length',

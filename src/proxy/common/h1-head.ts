@@ -81,8 +81,9 @@ const LAST_LF = 6;
 const DONE = 7;
 
 export class HeadParser {
-  /** The state, and below it the number of marks, with which each message begins. */
+  /** The state in which each message begins. */
   readonly #first: number;
+  /** The number of `#marks` that are preset when a message begins. */
   readonly #firstMarks: number;
   #state: number;
   #text = '';
@@ -157,6 +158,7 @@ export class HeadParser {
     return { startLine, headers };
   }
 
+  /** Ends a name or a line at `position`, where the byte must be `wanted`, and moves to the state `next`. */
   #endPart(wanted: number, byte: number | undefined, position: number, next: number): void {
     if (byte !== wanted) throw new ProtocolError(this.#fault(byte ?? 0));
     this.#marks[this.#markCount++] = position;
@@ -195,6 +197,7 @@ export class HeadParser {
     }
   }
 
+  /** Returns the error message for a byte that is not allowed in the current name or line. */
   #fault(byte: number): string {
     if (byte === LF) return 'a line feed without a carriage return';
     if (this.#state === NAME)

@@ -18,8 +18,8 @@ const OF_CONNECTION: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The standard headers that `node:http2` knows. It throws if some of them are repeated, and which ones
- * depends on its version.
+ * The standard headers that `node:http2` knows, except `set-cookie`. Their repeated values are joined,
+ * because Node throws if some of them are repeated, and which ones depends on its version.
  */
 const JOINED: ReadonlySet<unknown> = new Set(
   Object.entries(constants)
@@ -45,7 +45,7 @@ export function fieldsOf(headers: HeaderList): OutgoingHttpHeaders {
 
 /**
  * Returns the headers without pseudo-headers, from the raw list of names and values that `node:http2` gives.
- * In its object of headers, repeated ones are lost or joined.
+ * Node's object of headers is not used, because repeated headers are lost or joined in it.
  */
 export function listOf(raw: readonly string[]): [string, string][] {
   const headers: [string, string][] = [];

@@ -18,7 +18,9 @@ import { limits } from '../../lib/limits.ts';
 import type { BodyPipe } from './body-pipe.ts';
 
 const DEFAULT_WINDOW_BYTES = 65_535;
+/** A body counts as large once this much of it has arrived, or once its reader has paused. */
 const LARGE_BODY_BYTES = 32_768;
+/** The interval at which the windows are adjusted to the free budget. */
 const ADJUST_MS = 100;
 /** If there are many wide sessions, each stays wide for this long after its last large body. */
 const NARROW_AFTER_MS = 5_000;
@@ -28,7 +30,9 @@ interface WideSession {
   readonly onClose: () => void;
   /** The streams with a large body that has not been read to its end. */
   readonly bodies: Set<Http2Stream>;
+  /** The window of each of the session's streams. */
   windowBytes: number;
+  /** The time at which the session became wide, or its last large body ended. */
   usedMs: number;
   /**
    * The bytes that were buffered when the last SETTINGS frame was sent, or undefined once it is acknowledged.
@@ -83,6 +87,7 @@ export class H2Windows {
     });
   }
 
+  /** Registers a stream with a large body, and makes its session wide. */
   #add(stream: Http2Stream, breakOff: () => void): void {
     const { session } = stream;
     if (session === undefined || session.destroyed || stream.destroyed) return;
@@ -136,6 +141,10 @@ export class H2Windows {
     });
   }
 
+  /**
+   * Gives each wide session its current share. If more than a few are wide, those that have been unused for a
+   * while return to the default window. The timer stops when nothing is left to adjust.
+   */
   #adjust(): void {
     this.#unreadBytes = 0;
     for (const wide of this.#sessions.values()) this.#unreadBytes += unreadOf(wide);

@@ -6,7 +6,10 @@
 import type { Writable } from 'node:stream';
 import { atTurnEnd } from './turn-end.ts';
 
-/** Up to this size a copy costs less than a second buffer in the system call. */
+/**
+ * Up to this total size, parts are copied into one string. That costs less than passing several buffers to
+ * the system call.
+ */
 const COPIED_BYTES = 16_384;
 
 export class Outbox {

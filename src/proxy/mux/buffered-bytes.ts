@@ -29,6 +29,7 @@ export class BufferedBytes {
     }
   }
 
+  /** Removes and returns the bytes of the oldest block, or undefined if nothing is buffered. */
   take(): Buffer | undefined {
     const block = this.#blocks.shift();
     return this.isEmpty ? block?.subarray(0, this.#usedBytes) : block;

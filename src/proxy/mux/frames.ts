@@ -7,6 +7,12 @@
 /** The protocol's name in ALPN (RFC 7301). A change of the frames needs a new one. */
 export const MUX_PROTOCOL = 'baton-mux/1';
 
+/**
+ * The types of frame. A stream stands for one connection to a sandbox: the data plane sends `open`, and the
+ * worker responds with `accept` or `reset`. `credit` allows the peer to send more `data`, and `end` ends one
+ * direction. `close` and `reset` abort a stream, the latter if data may be missing. `goAway` asks the data
+ * plane to open no more streams on this connection.
+ */
 export const FRAME = {
   open: 1,
   accept: 2,
@@ -98,8 +104,10 @@ export function encodeFrames(frames: readonly Frame[]): Buffer[] {
  */
 export class FrameParser {
   readonly #onFrame: (type: FrameType, stream: number, payload: Buffer) => void;
+  /** The beginning of a header or short frame whose rest has not arrived. */
   #incomplete = EMPTY;
   #dataStream = 0;
+  /** The bytes that are still to come of the current data frame, which belongs to `#dataStream`. */
   #dataLeft = 0;
 
   constructor(onFrame: (type: FrameType, stream: number, payload: Buffer) => void) {

@@ -23,7 +23,8 @@ import {
 } from '../../os/descriptor-channel.ts';
 
 /**
- * The prefixes of an open frame's text that offer the channel, and that ask for a sandbox's socket. They
+ * The prefixes for the text of an open frame, the frame with which a data plane opens a stream. That text is
+ * normally a sandbox id. `OFFER` offers the channel instead, and `DIRECT` asks for the sandbox's socket. They
  * cannot be mistaken for a sandbox id, which has no space.
  */
 export const OFFER = 'channel ';
@@ -45,6 +46,9 @@ const endOf = (address = '', port = 0): string => `${address.replace(/^::ffff:/,
 
 /** The data plane's end of the channel. */
 export class SocketReceiver {
+  /**
+   * The text that offers the channel: its name, the secret, and this side's address on the TLS connection.
+   */
   readonly offer: string;
   readonly #secret = randomWord();
   #listener: number | undefined;
@@ -128,8 +132,9 @@ export class SocketSender {
    */
   connect(offer: string, connection: Socket): void {
     const [name = '', secret = '', origin] = offer.slice(OFFER.length).split(' ');
-    // Behind a proxy or a tunnel, the data plane may be on another host, and a stranger may have the name on
-    // this one.
+    // The worker must see the same address for the data plane as the offer states. Otherwise a proxy or a
+    // tunnel is between them. The data plane may then be on another host, and a stranger may listen at the
+    // channel's name on this one.
     if (origin !== endOf(connection.remoteAddress, connection.remotePort)) return;
     try {
       this.#channel ??= connectToName(NAME_PREFIX + name);
@@ -139,7 +144,7 @@ export class SocketSender {
     }
   }
 
-  /** @returns whether the data plane gets a copy of the socket */
+  /** Sends a copy of the socket for the stream with this number. Returns whether that has succeeded. */
   send(stream: number, { fd, isTcp }: HandedSocket): boolean {
     return (
       this.#channel !== undefined && sendMessage(this.#channel, `${stream} ${isTcp ? 'tcp' : 'unix'}`, fd)

@@ -16,8 +16,8 @@ const SHARE = 1 / 8;
 /** The time that is added to a round trip for the event loops at both ends. */
 const TURNS_MS = 5;
 /**
- * A window needs no more than this, plus what 2 Gbit/s carry in a round trip. More would only fill memory
- * when the reader stalls.
+ * A window grows to at most `LOCAL_BYTES`, plus the bytes that 2 Gbit/s (`BYTES_PER_MS`) carry in a round
+ * trip. More would only fill memory when the reader stalls.
  */
 const LOCAL_BYTES = 262_144;
 const BYTES_PER_MS = 250_000;
@@ -40,13 +40,18 @@ export class ReceiveWindow {
     this.#grantedMs = nowMs;
   }
 
-  /** @throws MuxError */
+  /**
+   * Deducts received bytes from the peer's credit.
+   * @throws MuxError if the peer has sent more than its credit
+   */
   onReceived(bytes: number): void {
     this.#creditBytes -= bytes;
     if (this.#creditBytes < 0) throw new MuxError('data beyond the credit of a stream');
   }
 
-  /** @returns whether a grant is due */
+  /**
+   * Counts bytes that the reader has taken. Returns whether a grant is due, which it is after half a window.
+   */
   onConsumed(bytes: number): boolean {
     this.#consumedBytes += bytes;
     return 2 * this.#consumedBytes >= this.#sizeBytes;

@@ -9,6 +9,7 @@ import { MuxError } from './frames.ts';
 
 /** A ping follows whenever this much data has been sent since the last one. */
 const PING_BYTES = 32_768;
+/** The limit starts at `MIN_BYTES`, and stays between that and `MAX_BYTES`. */
 const MIN_BYTES = 262_144;
 const MAX_BYTES = 16_777_216;
 /** The target for a ping's round trip is this factor times the shortest one, plus `QUEUE_MS`. */
@@ -36,6 +37,9 @@ export class SendLimit {
   #limitBytes = MIN_BYTES;
   #inFlightBytes = 0;
   #bytesSincePing = 0;
+  /**
+   * Whether the data in flight has reached the limit since its last adjustment. Only then may the limit grow.
+   */
   #wasReached = false;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #adjustedMs = Number.NEGATIVE_INFINITY;
@@ -44,12 +48,14 @@ export class SendLimit {
     return this.#inFlightBytes < this.#limitBytes;
   }
 
-  /** Small messages may exceed the limit, so that they do not wait for a pong. */
+  /**
+   * Whether a small message may be sent. Those may fill twice the limit, so that they do not wait for a pong.
+   */
   get hasRoomForSmall(): boolean {
     return this.#inFlightBytes < 2 * this.#limitBytes;
   }
 
-  /** @returns whether a ping must follow */
+  /** Counts data that is being sent, and returns whether a ping must follow it. */
   onData(bytes: number): boolean {
     this.#inFlightBytes += bytes;
     this.#bytesSincePing += bytes;
@@ -62,7 +68,11 @@ export class SendLimit {
     this.#bytesSincePing = 0;
   }
 
-  /** @throws MuxError */
+  /**
+   * Counts the data before the oldest open ping as delivered, and adjusts the limit by that ping's round
+   * trip.
+   * @throws MuxError if no ping is open
+   */
   onPong(nowMs: number): void {
     const ping = this.#pings.shift();
     if (ping === undefined) throw new MuxError('pong without a ping');

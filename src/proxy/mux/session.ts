@@ -31,6 +31,7 @@ import { MuxStream, type Carrier, type StreamEvents } from './stream.ts';
 const SMALL_BYTES = 16_384;
 /** Large transfers stop adding to a write at this size. Encrypting more would delay the next turn. */
 const TURN_BYTES = 262_144;
+/** The highest stream number. A connection that has used it can open no more streams. */
 const LAST_STREAM = 0x3f_ff_ff_ff;
 
 export interface SessionPorts {
@@ -45,8 +46,8 @@ export type SessionRole =
   | {
       readonly side: 'data-plane';
       /**
-       * The worker accepts no more streams on this connection.
-       * @param reason is empty if it accepts them on a new connection
+       * Is called when the worker accepts no more streams on this connection.
+       * @param reason is empty if the worker accepts streams on a new connection
        */
       readonly onGoAway: (reason: string) => void;
       /** The last stream has ended, and all frames are written. */
@@ -66,16 +67,16 @@ export class MuxSession {
   readonly #limit = new SendLimit();
   readonly #streams = new Map<number, MuxStream>();
   /**
-   * The streams that can send. Each enters `#small`, and moves to `#large` if it has much to send in its
-   * turn.
+   * The streams that have something to send. Each enters `#small`, and moves to `#large` if it has more than
+   * `SMALL_BYTES` queued when its turn comes.
    */
   readonly #small = new Set<MuxStream>();
   readonly #large = new Set<MuxStream>();
   #frames: Frame[] = [];
   #lastStream = 0;
   /**
-   * The bytes that small streams have sent while large ones waited. Those may send as much beyond the limit
-   * (MX6).
+   * The bytes that small streams have sent while large ones waited. The large streams may send the same
+   * amount beyond the limit, so that they do not starve (MX6).
    */
   #owedBytes = 0;
   #isScheduled = false;
@@ -101,6 +102,7 @@ export class MuxSession {
         if (this.#streams.size === 0) this.#schedule();
       },
     };
+    // The first ping measures the round trip, on which the flow control depends.
     this.ping();
   }
 
@@ -157,7 +159,7 @@ export class MuxSession {
       role.onOpen(this.#add(id), payload.toString());
     else if (type === FRAME.open || type === FRAME.goAway || id > this.#lastStream)
       throw new MuxError(`unexpected frame of type ${type} on stream ${id}`);
-    // The frames of a removed stream were sent before the peer knew of its end.
+    // A frame for a removed stream is ignored, because the peer sent it before it knew of the stream's end.
     else this.#streams.get(id)?.onFrame(type, payload);
   }
 

@@ -18,6 +18,7 @@ import { INITIAL_WINDOW_BYTES, ReceiveWindow, type WindowBudget } from './receiv
 /** A writer pauses at this size, so a large transfer adds about this much to a turn of the event loop. */
 const QUEUE_BYTES = 65_536;
 
+/** The way in which a stream has ended before it was complete. */
 export type Abort =
   /** The data plane needs the stream no longer. */
   | { readonly kind: 'close' }
@@ -59,6 +60,7 @@ export class MuxStream {
   /** The user's handlers. They are undefined after a close or an abort, and in a worker until `listen`. */
   #events: StreamEvents | undefined;
   #isAccepted = false;
+  /** Whether the session has dropped the stream. Buffered data may still be delivered to the user. */
   #isRemoved = false;
 
   readonly #queue: Buffer[] = [];
@@ -72,6 +74,9 @@ export class MuxStream {
   readonly #window: ReceiveWindow;
   readonly #buffered = new BufferedBytes();
   #isPaused = false;
+  /**
+   * The progress of the peer's end: not sent yet, received behind buffered data, or delivered to the user.
+   */
   #peerEnd: 'open' | 'received' | 'delivered' = 'open';
   #abort: Abort | undefined = undefined;
 
@@ -240,7 +245,8 @@ export class MuxStream {
       this.#peerEnd = 'delivered';
     }
     this.#remove();
-    // A paused reader may be waiting for its write, as `node:http2` does.
+    // A paused reader may resume only when its own write has completed, as `node:http2` does. So `onDrain` is
+    // emitted now, or the buffered data and the abort would never be delivered.
     this.onWritten();
     this.#deliverLast();
   }

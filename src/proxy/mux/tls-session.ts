@@ -10,8 +10,8 @@ import { MuxError } from './frames.ts';
 import { MuxSession, type SessionRole } from './session.ts';
 
 /**
- * Creates the session, and destroys the socket if the peer violates the protocol. The caller must close the
- * session when the socket has closed.
+ * Creates the session. If the peer violates the protocol, that is logged with `identity.tell`, and the socket
+ * is destroyed. The caller must close the session when the socket has closed.
  */
 export function sessionOn(
   socket: TLSSocket,

@@ -17,13 +17,15 @@ export interface AnswerChannel {
   /** Whether the caller reads trailers. */
   readonly takesTrailers: boolean;
   /**
-   * Decides whether the connection ends after this response, and returns the header lines that the listener
-   * adds.
+   * Decides whether the connection ends after this response, and returns the header lines that the connection
+   * adds, such as `date` and `connection`.
    * @param isLast whether the connection has to end
+   * @param hasDate whether the response has a `date` header already
    */
   ownHeaders(isLast: boolean, hasDate: boolean): string;
   /** Is called when the response is complete. */
   onAnswered(): void;
+  /** Closes the connection at once, without completing the response. */
   breakOff(): void;
 }
 
@@ -31,6 +33,7 @@ export class Answer implements ByteSink {
   readonly #channel: AnswerChannel;
   readonly #status: number;
   readonly #headers: HeaderList;
+  /** The body, if it was given whole. A streamed body is `#source` instead. */
   readonly #bytes: Uint8Array | undefined;
   #source: ByteSource | undefined;
   /** The bytes of the body that are still to come. It is infinite if the length is unknown. */
@@ -69,6 +72,10 @@ export class Answer implements ByteSink {
     this.end();
   }
 
+  /**
+   * Returns the text of the head, and chooses the framing of the body. Given headers about the framing or the
+   * connection are replaced.
+   */
   #head(method: string, isHttp10: boolean): string {
     const status = this.#status;
     let text = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n`;

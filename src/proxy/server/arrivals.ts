@@ -2,9 +2,10 @@
  * Postpones the handling of requests for a few milliseconds while new connections keep arriving. front.ts
  * reports each accepted connection, and caller-connection.ts postpones the bytes that it reads meanwhile.
  *
- * Node accepts only one connection of a listener per turn of its event loop, and a turn lasts until all
- * requests that have arrived are handled. So callers that connect together would wait for seconds. Postponing
- * the requests keeps the turns short.
+ * Node accepts only one connection of a listening socket per turn of its event loop, and a turn lasts until
+ * all requests that have arrived are handled. So if many callers connect at once under load, the last would
+ * wait for seconds. Postponing the requests keeps the turns short, so that the connections are accepted
+ * quickly.
  */
 
 /** Requests wait no longer than this. */
@@ -29,6 +30,7 @@ export class Arrivals {
     setImmediate(look);
   }
 
+  /** Whether connections are arriving, so that reads should be postponed. */
   get areComing(): boolean {
     return this.#waiting !== undefined;
   }

@@ -45,7 +45,7 @@ export interface CallerOptions {
   readonly bodyIdleMs: number;
 }
 
-/** The state and the callbacks that all connections of a listener share. */
+/** The state and the callbacks that all connections of one listener (the HTTP server of front.ts) share. */
 export interface Callers {
   readonly options: CallerOptions;
   readonly clock: CoarseClock;
@@ -66,7 +66,8 @@ export interface Callers {
 }
 
 /**
- * The rest of an unread request is discarded until it pauses for this time, and at most for the limit below.
+ * The rest of an unread request is discarded until the caller pauses for this time, and at most for
+ * `DISCARD_LIMIT_MS` (CN4).
  */
 const DISCARD_IDLE_MS = 1_000;
 const DISCARD_LIMIT_MS = 30_000;
@@ -96,6 +97,7 @@ export class CallerConnection implements Carrier {
    * given away.
    */
   #isEnding = false;
+  /** Whether a complete request head has arrived on this connection. */
   #isUsed = false;
   /** The time at which the last response was complete. */
   #usedMs: number = performance.now();
@@ -109,6 +111,7 @@ export class CallerConnection implements Carrier {
   /** The time since which the caller has not read its response. */
   #blockedMs: number | undefined = undefined;
   #remoteAddress: string | undefined = undefined;
+  /** Whether `retire` has asked the connection to end after its next response. */
   #isRetired = false;
   /** The time since which the caller's bytes have been discarded. */
   #discardingMs: number | undefined = undefined;
@@ -119,6 +122,8 @@ export class CallerConnection implements Carrier {
     this.outbox = new Outbox(socket);
     this.#readMs = this.#headMs = callers.clock.nowMs;
     socket.on('data', (bytes: Buffer) => {
+      // While many callers are connecting, the bytes wait briefly, so that those are accepted first
+      // (arrivals.ts).
       if (!callers.arrivals.areComing) return this.#onData(bytes);
       this.#pause();
       callers.arrivals.postpone(() => this.#readOn(bytes));
@@ -157,6 +162,8 @@ export class CallerConnection implements Carrier {
       let at = 0;
       while (at < bytes.length && !this.#isEnding && !this.#socket.destroyed) {
         if (this.#upload !== undefined) at = this.#readUpload(this.#upload, bytes, at);
+        // The bytes after the connection's last request are dropped (CN3), unless that request asks for an
+        // upgrade.
         else if (this.#last !== undefined && this.#last.tunnel === undefined) return;
         else if (this.#isFull) return this.#keep(bytes.subarray(at));
         else at = this.#readHead(bytes, at);
@@ -253,7 +260,7 @@ export class CallerConnection implements Carrier {
     const broken = this.#open.at(-1);
     if (upload !== undefined) {
       this.#upload = undefined;
-      // The broken body's request already has its response, so the caller waits for no other.
+      // If the request with the broken body has had its response already, the caller waits for no other.
       if (broken?.upload !== upload) return this.#end(true);
       const isAnswering = broken.answer !== undefined && broken === this.#open[0];
       broken.leave('left', error);
@@ -274,7 +281,8 @@ export class CallerConnection implements Carrier {
   /** Sends a response only when those of all earlier requests have been sent (CN1). */
   onAnswer(inbound: Inbound): void {
     if (inbound === this.#open[0]) inbound.send();
-    // The listener is closing. Later requests are not carried out, however long the earlier responses take.
+    // If the listener is closing, the newest request becomes the last one as soon as it has a response. So
+    // later requests are not carried out, however long the earlier responses take.
     else if (this.#callers.isShut && inbound === this.#open.at(-1)) this.#last = inbound;
   }
 
@@ -282,6 +290,7 @@ export class CallerConnection implements Carrier {
     if (inbound === this.#open[0] && !this.#socket.writableNeedDrain) inbound.send();
   }
 
+  /** Gives the socket to the tunnel, because the sandbox has accepted the request's upgrade. */
   onSwitch(inbound: Inbound, tunnel: CallerTunnel): void {
     const early = this.#unread;
     this.#unread = undefined;
@@ -296,6 +305,10 @@ export class CallerConnection implements Carrier {
     return takesTrailers(this.#open[0]?.headers ?? []);
   }
 
+  /**
+   * Decides whether the connection ends after the response that is being sent, and returns its `date`,
+   * `connection` and `keep-alive` lines.
+   */
   ownHeaders(isLast: boolean, hasDate: boolean): string {
     const { clock, isShut, options } = this.#callers;
     const [inbound] = this.#open;
@@ -313,6 +326,10 @@ export class CallerConnection implements Carrier {
     return upload !== undefined && !upload.isComplete && (isStalled || !upload.isWorthReading);
   }
 
+  /**
+   * Handles the end of the first open request's response. The connection ends, or continues with the next
+   * request.
+   */
   onAnswered(): void {
     const answered = this.#open.shift();
     this.#usedMs = performance.now();
@@ -421,6 +438,7 @@ export class CallerConnection implements Carrier {
     } else this.closeIfIdle(options.idleTimeoutMs);
   }
 
+  /** Handles a request body that has paused for longer than `bodyIdleMs`. */
   #onStalled(): void {
     const inbound = this.#open.at(-1);
     // The caller cannot get another response, and the one that has begun cannot be completed.

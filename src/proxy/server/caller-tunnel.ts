@@ -21,7 +21,7 @@ import { GOING_AWAY, WebSocketFrames } from './web-socket-frames.ts';
 const CLOSE_MS = 500;
 
 export class CallerTunnel implements ByteSink {
-  /** The listener counts a tunnel as one running request. */
+  /** The tunnel as one running request, which the HTTP server (front.ts) can abort when it closes. */
   readonly running: readonly { abort(): void }[] = [{ abort: () => this.breakOff() }];
   /** The bytes that the caller sends. */
   readonly body: BodyPipe = new BodyPipe(
@@ -42,15 +42,19 @@ export class CallerTunnel implements ByteSink {
   #head = '';
   /** The tracker of frame boundaries, which is undefined unless the protocol is WebSocket. */
   #frames: WebSocketFrames | undefined = undefined;
+  /** Whether `breakOff` is closing the WebSocket, which happens at the next boundary between frames. */
   #isGoingAway = false;
   #isOpen = false;
   /** Whether the caller's bytes are still wanted. They are not after `body` was cancelled. */
   #isHeard = true;
   #hasCallerEnded = false;
   #hasSandboxEnded = false;
-  /** The time, by the coarse clock, at which wanted bytes last arrived. */
+  /**
+   * The time at which wanted bytes last arrived. Like `#blockedMs`, it is read from `#clock`, which advances
+   * in steps.
+   */
   #readMs = 0;
-  /** The time, by the coarse clock, since which the caller has read nothing. */
+  /** The time since which the caller has read nothing. */
   #blockedMs: number | undefined = undefined;
 
   /** @param idleMs how long a caller may read nothing, or send nothing after the sandbox has ended */
@@ -61,7 +65,10 @@ export class CallerTunnel implements ByteSink {
     this.#idleMs = idleMs;
   }
 
-  /** Stores the sandbox's 101 response, which `open` sends in its turn. */
+  /**
+   * Stores the sandbox's 101 response. `open` sends it, once the responses to earlier requests have been
+   * sent.
+   */
   accept(head: string, source: ByteSource, protocol: string): void {
     if (protocol.toLowerCase() === 'websocket') this.#frames = new WebSocketFrames();
     this.#head = head;
@@ -116,6 +123,10 @@ export class CallerTunnel implements ByteSink {
     else this.#socket.pause();
   }
 
+  /**
+   * Forwards bytes of the sandbox to the caller. A WebSocket that is being closed gets only the rest of its
+   * current frame.
+   */
   write(chunk: Uint8Array): boolean {
     if (this.#hasSandboxEnded) return true;
     const frames = this.#frames;
@@ -145,7 +156,10 @@ export class CallerTunnel implements ByteSink {
     this.#source?.cancel();
   }
 
-  /** Ends a WebSocket with 1001 between two frames, and resets any other tunnel (TU3). */
+  /**
+   * Ends a WebSocket between two frames with the close code 1001 ("going away"), and resets any other tunnel
+   * (TU3).
+   */
   breakOff(): void {
     if (this.#frames === undefined || this.#socket.destroyed) return this.#reset();
     if (this.#isGoingAway) return;

@@ -1,7 +1,7 @@
 /**
- * A clock for timeouts that may be late. front.ts advances it once per sweep over all its connections, which
- * then check their timeouts against it. So a request needs no timer, and no reading of the system's clock,
- * for them.
+ * A clock that advances in steps, for timeouts that may be a little late. front.ts advances it at a regular
+ * interval, and then has all its connections check their timeouts against it. So the timeouts of a request
+ * need no timer, and no reading of the system's clock.
  */
 export class CoarseClock {
   readonly #stepMs: number;
@@ -20,8 +20,8 @@ export class CoarseClock {
   }
 
   /**
-   * Whether `limitMs` has passed since `sinceMs`. That time may have been one step old when it was noted, so
-   * a step is added to avoid ending too early.
+   * Whether `limitMs` has passed since `sinceMs`, an earlier value of `nowMs`. That value may have been one
+   * step old when it was read, so a step is added to avoid ending too early.
    */
   isOver(sinceMs: number, limitMs: number): boolean {
     return this.nowMs - sinceMs >= limitMs + this.#stepMs;

@@ -42,13 +42,19 @@ export interface FrontOptions extends CallerOptions {
   readonly streamsPerConnection: number;
   /** The certificates from files. Without these or one of the next two options, the listener has no TLS. */
   readonly certificates: Certificates | undefined;
-  /** The certificates of the public port, which take the place of `certificates`. */
+  /**
+   * The certificates for the port that serves public HTTPS, which include those that the cluster stores. They
+   * are given instead of `certificates`.
+   */
   readonly publicCertificates?: PublicCertificates | undefined;
   /**
    * This process's identity in the cluster. With it, the listener accepts TLS from other data planes only.
    */
   readonly identity?: Identity | undefined;
-  /** Selects the peers whose connections may begin with a PROXY header. */
+  /**
+   * Selects the peers whose connections may begin with a PROXY header, in which a load balancer states the
+   * caller's address.
+   */
   readonly proxyProtocolFrom?: ((address: string) => boolean) | undefined;
   readonly onMalformedProxyHeader?: (fields: { readonly from: string }) => void;
   /**
@@ -63,6 +69,10 @@ export interface FrontOptions extends CallerOptions {
 }
 
 type Running = Pick<InboundRequest, 'abort'>;
+/**
+ * The part that all kinds of connection share: HTTP/1, HTTP/2, upgraded ones, and those that wait for their
+ * PROXY header. `retire` asks the caller to reconnect, without failing a request.
+ */
 type Connection = Pick<CallerConnection, 'check' | 'closeIfIdle' | 'breakOff'> & {
   retire?(): void;
   readonly running?: Iterable<Running>;
@@ -118,7 +128,10 @@ export class SocketFront implements HttpFront {
   #earlier: ReadonlySet<Running> = new Set();
   /** Whether the grace period is over. */
   #isOver = false;
-  /** This is true at first, because a process starts without a leader. */
+  /**
+   * The value of `isCutOff` at the last sweep. It is true at first, because a process starts without a
+   * leader.
+   */
   #wasCutOff = true;
 
   constructor(options: Partial<FrontOptions> = {}) {
@@ -272,6 +285,8 @@ export class SocketFront implements HttpFront {
     clearInterval(this.#sweeping);
     const judgeAll = (): void => {
       this.#retireIfCutOff();
+      // If other processes accept from the same socket, a busy process asks a few of its callers to
+      // reconnect.
       if (this.#options.shared?.hasSiblings() === true) this.#shedding.sweep(this.#connections.values());
       for (const connection of this.#connections.values()) judge(connection);
     };
@@ -282,8 +297,9 @@ export class SocketFront implements HttpFront {
   }
 
   /**
-   * Asks callers to reconnect when this data plane becomes cut off. It does so only once, because the last
-   * surviving host needs its keep-alive connections.
+   * Asks callers to reconnect when this data plane loses its leader. It does so only once, and not for as
+   * long as there is no leader: this may be the last surviving host, whose callers need their keep-alive
+   * connections.
    */
   #retireIfCutOff(): void {
     const isCutOff = this.#options.isCutOff?.() ?? false;
@@ -292,6 +308,7 @@ export class SocketFront implements HttpFront {
     this.#wasCutOff = isCutOff;
   }
 
+  /** Marks the requests that are running now, and returns a test of whether all of them have ended. */
   markRunning(): () => boolean {
     this.#earlier = new Set(this.#running());
     return () => !this.#running().some((request) => this.#earlier.has(request));
@@ -311,6 +328,10 @@ export class SocketFront implements HttpFront {
     clearTimeout(limit);
   }
 
+  /**
+   * Closes the listener by the rules HC1 to HC3. Until `patientUntilMs`, idle connections stay open while
+   * others keep ending.
+   */
   async #close(patientUntilMs: number): Promise<void> {
     if (this.#listening === undefined) return;
     const { server, callers } = this.#listening;
@@ -318,7 +339,8 @@ export class SocketFront implements HttpFront {
     this.#options.shared?.handOn();
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     callers.isShut = true;
-    // The marked requests are aborted only now, or their callers would reconnect to this process.
+    // The requests that `markRunning` has marked are aborted only now that no connection is accepted.
+    // Otherwise their callers would reconnect to this process.
     for (const request of this.#running()) if (this.#earlier.has(request)) request.abort();
     this.#endedMs = performance.now();
     const { lastCallMs } = this.#options;

@@ -11,6 +11,7 @@ export interface RequestHead {
   readonly method: string;
   /** The path and query (the origin form), even if the caller has sent an absolute URL. */
   readonly target: string;
+  /** The requested host in lower case, without its port. */
   readonly host: string;
   readonly headers: HeaderList;
   readonly isChunked: boolean;
@@ -41,17 +42,21 @@ export const UNREADABLE: RequestHead = {
 const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([\x21-\x7e]+) HTTP\/([0-9]\.[0-9])$/;
 const HOST = /^(?:[a-z0-9_.~-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/;
 const LENGTH = /^[0-9]{1,15}$/;
+/** Matches a target that is an absolute URL, and captures the `s` of https, the authority, and the rest. */
 const ABSOLUTE = /^http(s?):\/\/([^/?#]+)([/?].*)?$/i;
 /** The accepted methods, which are those that sandboxes on Node can parse. */
 const KNOWN: ReadonlySet<string> = new Set(METHODS);
 const PROTOCOL = /^[!#$%&'*+\-./^_`|~0-9A-Za-z]+$/;
 /**
- * Upgrades to these protocols are ignored. Through them, a caller could send HTTP requests to a sandbox past
- * every check.
+ * Upgrades to these protocols are ignored. The proxy does not inspect an upgraded connection, so a caller
+ * could use them to send HTTP requests to a sandbox past every check.
  */
 const MORE_HTTP = /^(?:h2|h3|http|tls)/i;
 
-/** The headers that the listener itself acts on. */
+/**
+ * The values of the headers that this file interprets. Those of `connection` and `upgrade` are joined with
+ * commas.
+ */
 interface Own {
   host: string | undefined;
   length: string | undefined;
@@ -61,7 +66,10 @@ interface Own {
   upgrade: string;
 }
 
-/** @throws ProtocolError */
+/**
+ * Validates the head of a request, and returns its meaning.
+ * @throws ProtocolError
+ */
 export function parseRequestHead({ startLine, headers }: Head, isEncrypted = false): RequestHead {
   const [, method = '', target = '', version = ''] = LINE.exec(startLine) ?? [];
   if (version === '') throw new ProtocolError('malformed request line');
@@ -174,8 +182,9 @@ function optionsOf(connection: string): ReadonlySet<string> {
 }
 
 /**
- * Returns the first protocol in `Upgrade` that may be passed on. A server may always ignore an upgrade (RFC
- * 9110, section 7.8). This one does so if the request has a body, which would have to be sent first.
+ * Returns the first protocol in `Upgrade` that may be passed on to the sandbox. A server may always ignore an
+ * upgrade (RFC 9110, section 7.8). This server does so if the request has a body, which would have to be sent
+ * before the protocol changes.
  */
 function otherProtocol({ upgrade, connection, encoding, length }: Own): string | undefined {
   const hasBody = encoding !== undefined || Number(length ?? 0) > 0;

@@ -35,6 +35,9 @@ export class H2Connection {
   readonly #remoteAddress: string;
   readonly #breakOff = (): void => this.breakOff();
   #isUsed = false;
+  /**
+   * The postponement of GOAWAY, while this process stops and another takes over its port (h2-farewell.ts).
+   */
   #farewell: H2Farewell | undefined;
   #resets = 0;
   #usedMs: number = performance.now();
@@ -59,6 +62,8 @@ export class H2Connection {
 
   #onStream(stream: ServerHttp2Stream, raw: readonly string[]): void {
     stream.on('error', () => undefined);
+    // `isShut` means that this process has stopped accepting connections, and `hasSuccessor` that another one
+    // serves the port from now on.
     if (this.#callers.isShut && this.#callers.hasSuccessor)
       this.#farewell ??= new H2Farewell(this.#session, this.#open);
     if (this.#farewell === undefined) return this.#serve(stream, raw);
@@ -77,8 +82,9 @@ export class H2Connection {
       stream.once('close', () => {
         this.#open.delete(inbound);
         this.#usedMs = performance.now();
-        // The session closes in the next turn. The bytes that are being read may have more frames for it, and
-        // Node aborts if it is gone (nodejs/node#64850).
+        // After `MOST_RESETS` reset streams, the session is closed gracefully, before nghttp2's limit on
+        // resets would break it off. It closes in the next turn, because the bytes that are being read may
+        // have more frames for it, and Node aborts if it is gone (nodejs/node#64850).
         if (stream.rstCode !== constants.NGHTTP2_NO_ERROR && ++this.#resets === MOST_RESETS)
           setImmediate(() => this.#session.close());
       });
@@ -95,6 +101,7 @@ export class H2Connection {
     return this.#open;
   }
 
+  /** Enforces the timeouts of the connection and its requests. front.ts calls this at regular intervals. */
   check(): void {
     for (const inbound of this.#open) inbound.check();
     const { idleTimeoutMs, headerTimeoutMs } = this.#callers.options;

@@ -1,8 +1,11 @@
 /**
- * Chooses the moment for the GOAWAY of a stopping server, for h2-connection.ts. A request that crosses the
- * GOAWAY is refused, and not every client repeats it. Node cannot send the warning GOAWAY of RFC 9113,
- * section 6.8. So new requests are postponed until the client, which waits for their responses, has sent none
- * for a round trip. They are served after the GOAWAY.
+ * Chooses the moment at which a stopping HTTP/2 server sends GOAWAY, the frame that ends a connection, for
+ * h2-connection.ts.
+ *
+ * A request that is on its way when the GOAWAY is sent is refused, and not every client repeats it. Node
+ * cannot send the advance warning of RFC 9113, section 6.8. So this class postpones new requests. A client
+ * that waits for their responses soon stops sending, and when it has sent no request for a round trip, the
+ * GOAWAY is safe. The postponed requests are served after it.
  */
 import type { ServerHttp2Session } from 'node:http2';
 
@@ -14,7 +17,9 @@ const PAUSE_MS = 50;
 export class H2Farewell {
   readonly #session: ServerHttp2Session;
   readonly #limit = setTimeout(() => this.#end(), LIMIT_MS);
+  /** The postponed requests. It is undefined once the GOAWAY has been sent. */
   #deferred: (() => void)[] | undefined = [];
+  /** Whether no request has run or arrived since the current round of `#probe` began. */
   #isQuiet = false;
   readonly #running: ReadonlySet<unknown>;
 

@@ -22,8 +22,9 @@ const NO_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
  */
 const LAST_STATUS = 599;
 /**
- * Keeps the call id, which differs in each response, out of HPACK's table. There it would displace other
- * headers and lengthen each search (RFC 7541, section 6.2.3).
+ * Keeps the header `x-call-id`, which differs in each response, out of the table of HTTP/2's header
+ * compression (HPACK). There it would displace other headers and lengthen each search (RFC 7541, section
+ * 6.2.3).
  */
 const NEVER_INDEXED = { [sensitiveHeaders]: ['x-call-id'] };
 
@@ -47,8 +48,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
   readonly #callers: Callers;
   readonly #readAhead: ReadAhead;
   /**
-   * The response's head until it is sent. It waits for what follows, because a gRPC error is a head that ends
-   * the stream.
+   * The response's head until it is sent. It is sent only when it is known whether a body follows, because a
+   * gRPC error must be a head that also ends the stream.
    */
   #head: OutgoingHttpHeaders | undefined;
   #hasTrailers = false;
@@ -58,11 +59,18 @@ export class H2Inbound implements InboundRequest, ByteSink {
   /** The bytes of that body that its `content-length` still promises. */
   #left = Number.POSITIVE_INFINITY;
   #onGone: ((how: 'left' | 'stalled') => void) | undefined;
+  /**
+   * How the caller has gone, if it has: it `left` by closing the stream, or `stalled` for longer than
+   * `bodyIdleMs`.
+   */
   #gone: 'left' | 'stalled' | undefined;
   #isOver = false;
-  /** The time, by the coarse clock, since which more of the request's body has been awaited. */
+  /**
+   * The time since which more of the request's body has been awaited. Like `#blockedMs`, it is read from
+   * `#callers.clock`, which advances in steps.
+   */
   #awaitedMs: number | undefined;
-  /** The time, by the coarse clock, since which the caller has not read the response. */
+  /** The time since which the caller has not read the response. */
   #blockedMs: number | undefined;
 
   /** @param breakOff closes the connection */
@@ -100,7 +108,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
       // The trailers are sent in the next turn, so the stream must stay open until then.
       setImmediate(() => this.#dropRest());
     });
-    // A stream that the caller has reset is only closed when its body has been read.
+    // Node emits `close` for a stream that the caller has reset only after its body has been read. So
+    // `aborted` is needed too.
     stream.once('aborted', () => this.#leave('left'));
     stream.once('close', () => this.#leave('left'));
   }
@@ -145,6 +154,7 @@ export class H2Inbound implements InboundRequest, ByteSink {
     if (this.#gone !== undefined) handler(this.#gone);
   }
 
+  /** Sends an interim (1xx) response. */
   inform(status: number, headers: HeaderList): void {
     // HTTP/2 has no 101 (RFC 9113, section 8.6).
     if (status === 101 || this.#stream.closed || this.#stream.headersSent) return;
@@ -179,6 +189,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
     }
   }
 
+  /**
+   * Sends the response's head, unless it has been sent. `isWhole` means that neither a body nor trailers
+   * follow.
+   */
   #sendHead(isWhole: boolean): void {
     const head = this.#head;
     if (head === undefined || this.#stream.closed) return;
@@ -196,7 +210,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
     }
     const takesMore = this.#stream.write(chunk);
     if (!takesMore) this.#blockedMs ??= this.#callers.clock.nowMs;
-    // Without a pause after the last bytes, their frame also ends the stream.
+    // The source is not paused after the last bytes of the body. So `end` follows at once, and the frame with
+    // those bytes also ends the stream.
     return (
       takesMore || this.#left === 0 || this.#readAhead.onFull(this.#stream.writableLength, performance.now())
     );

@@ -16,7 +16,10 @@ import { fieldLine, interimHead } from '../common/h1-fields.ts';
 import type { RequestHead } from './h1-request-head.ts';
 import type { Upload } from './upload.ts';
 
-/** The part of the connection that a request uses. */
+/**
+ * The part of the connection (caller-connection.ts) that a request uses. The request calls the `on…` methods
+ * to report the events that their comments describe.
+ */
 export interface Carrier extends AnswerChannel {
   readonly isEncrypted: boolean;
   readonly remoteAddress: string;
@@ -31,8 +34,12 @@ export interface Carrier extends AnswerChannel {
 export class Inbound implements InboundRequest {
   readonly #head: RequestHead;
   readonly #carrier: Carrier;
+  /** The request's body, if it has one. */
   readonly upload: Upload | undefined;
-  /** The tunnel, if the request asks to change the protocol. */
+  /**
+   * The tunnel that will carry the connection's bytes, if the request asks to change to another protocol,
+   * such as WebSocket.
+   */
   readonly tunnel: CallerTunnel | undefined;
   /** Whether the request has been passed to the role. */
   isBegun = false;
@@ -42,6 +49,10 @@ export class Inbound implements InboundRequest {
   /** The interim responses that are not sent yet. */
   #interim = '';
   #onGone: ((how: 'left' | 'stalled') => void) | undefined = undefined;
+  /**
+   * How the caller has gone, if it has: it has `left`, or it has `stalled` in the middle of the request's
+   * body.
+   */
   #gone: 'left' | 'stalled' | undefined = undefined;
 
   constructor(head: RequestHead, carrier: Carrier, upload?: Upload, tunnel?: CallerTunnel) {
@@ -143,8 +154,8 @@ export class Inbound implements InboundRequest {
   }
 
   /**
-   * Reports that the caller has left or stalled (IN1). The role is notified before the body fails, because
-   * the body's reader would take that for a failure of the sandbox.
+   * Reports that the caller has left or stalled (IN1). The role's `onGone` handler is called before the
+   * request's body fails. Otherwise the body's reader would take that failure for one of the sandbox.
    */
   leave(how: 'left' | 'stalled', error: Error): void {
     if (this.#gone === undefined) {

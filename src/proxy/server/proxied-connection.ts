@@ -1,16 +1,18 @@
 /**
- * A connection from a trusted proxy, until its PROXY header (proxy-header.ts) has been read. front.ts then
- * serves it like any other, and `callerAddressOf` gives the caller's address from the header.
+ * A connection from a trusted proxy, such as a load balancer, until its PROXY header has been read. That
+ * header (proxy-header.ts) precedes all other bytes, and states the address of the proxy's caller. front.ts
+ * then serves the connection like any other, and `callerAddressOf` returns that address.
  *
  * The header is optional, because a balancer's host also calls data planes directly, and a balancer can be
- * switched over while it serves. That gives the proxy no new right, since its `X-Forwarded-For` is trusted
- * too.
+ * switched to sending it while it serves. So the proxy may state an address or not, as it likes. That gives
+ * it no new right, since the address in its `X-Forwarded-For` is trusted too.
  */
 import type { Socket } from 'node:net';
 import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 import { tcpSocketOf } from '../common/reset.ts';
 import { parseProxyHeader } from './proxy-header.ts';
 
+/** The caller's address from the PROXY header, by TCP socket. */
 const sources = new WeakMap<Socket, string>();
 
 /** Returns the address in the connection's PROXY header, or else that of its peer. */
@@ -25,7 +27,11 @@ export class ProxiedConnection {
   readonly #timeoutMs: number;
   readonly #acceptedMs = performance.now();
 
-  /** @param onRead is called with the socket paused at the first byte after the header, if there is one */
+  /**
+   * Starts to read the header.
+   * @param onRead is called with the socket paused at the first byte after the header, or at its very first
+   * byte if there is no header
+   */
   constructor(socket: Socket, timeoutMs: number, onRead: () => void, onMalformed: () => void) {
     this.#socket = socket;
     this.#timeoutMs = timeoutMs;
@@ -47,6 +53,7 @@ export class ProxiedConnection {
     socket.on('error', ignore);
   }
 
+  /** Closes the connection if its header is overdue. front.ts calls this at regular intervals. */
   check(): void {
     this.closeIfIdle(this.#timeoutMs);
   }
@@ -61,7 +68,7 @@ export class ProxiedConnection {
 }
 
 /**
- * Ignores an error. A closure in the constructor would retain the received bytes for as long as the
- * connection lasts.
+ * Ignores an error of the socket. It is defined here, because a closure in the constructor would retain the
+ * received bytes for as long as the connection lasts.
  */
 function ignore(): void {}

@@ -7,7 +7,10 @@ import { isIP, SocketAddress } from 'node:net';
 import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 
 export type ProxyHeader =
-  /** `source` is undefined for the balancer's own connection, and for a caller without an IP address. */
+  /**
+   * `bytes` is the header's length, and `source` is the caller's address. `source` is undefined for the
+   * balancer's own connection, and for a caller without an IP address.
+   */
   | { readonly kind: 'complete'; readonly bytes: number; readonly source: string | undefined }
   | { readonly kind: 'absent' | 'incomplete' | 'malformed' };
 
@@ -31,7 +34,11 @@ const V2_ADDRESS_BYTES = [0, 12, 36, 216];
 /** The number of valid transports: UNSPEC, STREAM and DGRAM. */
 const V2_TRANSPORTS = 3;
 
-/** @param received all bytes of the connection so far */
+/**
+ * Parses the header at the start of a connection. The result is `absent` if the connection begins with
+ * something else, and `incomplete` if more bytes are needed.
+ * @param received all bytes of the connection so far
+ */
 export function parseProxyHeader(received: Buffer): ProxyHeader {
   if (mayBeginWith(received, V1_SIGNATURE)) return parseV1(received);
   return mayBeginWith(received, V2_SIGNATURE) ? parseV2(received) : { kind: 'absent' };
@@ -41,6 +48,7 @@ function mayBeginWith(received: Buffer, signature: Buffer): boolean {
   return received.subarray(0, signature.length).equals(signature.subarray(0, received.length));
 }
 
+/** Parses the header of version 1, which is one line of text. */
 function parseV1(received: Buffer): ProxyHeader {
   const bytes = received.subarray(0, V1_MAX_BYTES).indexOf('\n') + 1;
   if (bytes === 0) return received.length < V1_MAX_BYTES ? INCOMPLETE : MALFORMED;

@@ -1,7 +1,8 @@
 /**
- * Chooses the certificate for each TLS handshake on a data plane's public port, for front.ts. It prefers the
- * cluster's certificate for the requested host, and falls back to those from files (tls.ts). The cluster's
- * certificates change while the port is open, and a connection keeps the one that it began with.
+ * Chooses the certificate for each TLS handshake on the port where a data plane serves public HTTPS, for
+ * front.ts. It prefers a certificate that the cluster stores for the requested host, and falls back to those
+ * from this data plane's own files (tls.ts). The cluster's certificates change while the port is open, and a
+ * connection keeps the one that it began with.
  */
 import { createSecureContext, type SecureContext, type TlsOptions, type TLSSocket } from 'node:tls';
 import type { CertificateIndex } from '../../core/model/cluster/certificate-index.ts';
@@ -14,7 +15,10 @@ export class PublicCertificates {
   /** The parsed form of each certificate that was asked for, or null if it is damaged. */
   readonly #contexts = new WeakMap<ServedCertificate, SecureContext | null>();
 
-  /** @param files the certificates of `caller.tls`, for the hosts that the cluster has no certificate for */
+  /**
+   * @param index the cluster's certificates, by host
+   * @param files the certificates that the setting `caller.tls` names, for hosts that are not in `index`
+   */
   constructor(index: CertificateIndex<ServedCertificate>, files: Certificates | undefined) {
     this.#index = index;
     this.#files = files;
@@ -27,9 +31,12 @@ export class PublicCertificates {
   }
 
   /**
-   * Returns the options of a server without a default certificate. Node would add the chosen one beside the
-   * default, and OpenSSL would prefer a default EC certificate to a chosen RSA one. So the handshake for an
-   * unknown name fails, and a caller that names no host gets the first file's certificate during ALPN.
+   * Returns the options of a TLS server that chooses its certificate by the requested host (SNI).
+   *
+   * The server has no default certificate. Node would add the chosen certificate beside the default, and
+   * OpenSSL would prefer a default with an EC key to a chosen one with an RSA key. Without a default, the
+   * handshake for an unknown host fails. A caller that names no host gets the first file's certificate, which
+   * is set while the protocol is negotiated (ALPN).
    */
   serverOptions(protocols: readonly string[]): TlsOptions {
     const files = this.#files;

@@ -4,14 +4,19 @@
  * caller must empty the queue within its timeout.
  */
 
-/** The limit for all responses of a connection together, so that they stay within its `maxSessionMemory`. */
+/**
+ * The most bytes that all responses of a connection may queue together. It keeps them within Node's memory
+ * limit for the connection (`maxSessionMemory`).
+ */
 const MAX_BYTES = 262_144;
 /** A caller reads promptly if a full queue drains within this time. */
 const PROMPT_MS = 50;
 
 export class ReadAhead {
   readonly #openStreams: { readonly size: number };
-  /** The bytes that have drained promptly since the last slow drain. */
+  /**
+   * The bytes that have drained promptly since the last slow drain. The response may queue up to this amount.
+   */
   #promptBytes = 0;
   #queuedBytes = 0;
   #fullSinceMs: number | undefined = undefined;
@@ -29,6 +34,10 @@ export class ReadAhead {
     return queuedBytes < Math.min(this.#promptBytes, MAX_BYTES / this.#openStreams.size);
   }
 
+  /**
+   * Notes that the queue has emptied. A prompt drain raises the response's allowance, and a slow one resets
+   * it.
+   */
   onDrain(nowMs: number): void {
     const isPrompt = nowMs - (this.#fullSinceMs ?? nowMs) < PROMPT_MS;
     this.#promptBytes = isPrompt ? this.#promptBytes + this.#queuedBytes : 0;

@@ -15,15 +15,15 @@ const ACTIVE_MS = 250;
 /** A process is busy from this utilization of its event loop. */
 const BUSY_SHARE = 0.8;
 /**
- * The most connections that are asked to reconnect in one sweep. If all processes are busy, each costs a
- * handshake in vain.
+ * The most connections that are asked to reconnect in one call of `sweep`. The number is small, because if
+ * all processes are busy, each reconnection costs a handshake in vain.
  */
 const SHED_CONNECTIONS = 3;
 
 export interface SharedSockets {
   /**
-   * The secret from which the keys of TLS tickets are derived. All the processes have the same one, and it
-   * may change.
+   * The secret from which the keys of TLS tickets are derived. A ticket lets a caller resume its session. All
+   * the processes have the same secret, and it may change.
    */
   readonly secret: string | undefined;
   /** Whether other processes accept from these sockets at the same time. */
@@ -50,14 +50,18 @@ export function shareTickets(server: TlsServer, shared: SharedSockets, certifica
 }
 
 /**
- * Moves connections away from a busy process. One that has just started, or has missed a burst of
- * connections, would otherwise stay idle while the connections of the others last. So a busy process asks a
- * few callers to reconnect, and an idle one accepts sooner. It does so only over HTTP/1.1, where that cannot
- * fail a request.
+ * Moves connections away from a busy process. A process that has just started, or has missed a burst of
+ * connections, would otherwise stay idle for as long as the connections of the others last. So a busy process
+ * asks a few callers to reconnect. Their new connections tend to reach an idle process, because that accepts
+ * sooner. Only HTTP/1.1 callers are asked, because there it cannot fail a request.
  */
 export class Shedding {
   #before = performance.eventLoopUtilization();
 
+  /**
+   * Asks a few active connections to end, if this process has been busy since the last call. front.ts calls
+   * this at regular intervals.
+   */
   sweep(connections: Iterable<object>): void {
     const { utilization } = performance.eventLoopUtilization(this.#before);
     this.#before = performance.eventLoopUtilization();

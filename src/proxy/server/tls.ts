@@ -15,13 +15,16 @@ const RSA_SIGNATURES = ['rsa_pss_rsae', 'rsa_pss_pss', 'rsa_pkcs1'].flatMap((sch
 );
 const EC_SIGNATURES = ['ecdsa_secp256r1_sha256', 'ecdsa_secp384r1_sha384', 'ecdsa_secp521r1_sha512'];
 
+/** The TLS options of a server for callers, apart from its certificates. */
 export const CALLER_CONTEXT: SecureContextOptions = {
-  // A session resumes only in the same context. Node's default depends on the arguments of the process.
+  // A TLS session can be resumed only by a server with the same `sessionIdContext`. Node's default depends on
+  // the arguments of the process, so a fixed one is set.
   sessionIdContext: 'baton',
   ciphers: CIPHERS,
 };
 
 export class Certificates {
+  /** Stops watching the files. */
   readonly close: () => void;
   #loaded: readonly KeyPair[] = [];
   readonly #servers = new Set<Server>();
@@ -56,6 +59,7 @@ export class Certificates {
       server.setSecureContext({ ...first.pem, ...CALLER_CONTEXT, ...preferenceOf(this.all) });
   }
 
+  /** Returns the TLS context of the first certificate that covers this host name, if any. */
   contextFor(name: string): SecureContext | undefined {
     return this.#loaded.find(({ certificate }) => certificate.checkHost(name) !== undefined)?.context;
   }
@@ -64,7 +68,8 @@ export class Certificates {
 /**
  * Returns options that rank the default certificate's type of key last, if there are both RSA and EC keys.
  * Node adds the certificate that SNI has chosen beside a default one with another type of key, and OpenSSL
- * then takes the type that it prefers (https://github.com/nodejs/node/issues/54235).
+ * then takes the type that it prefers (https://github.com/nodejs/node/issues/54235). With this ranking, that
+ * is the chosen certificate.
  */
 function preferenceOf(all: readonly X509Certificate[]): SecureContextOptions {
   const types = all.map(({ publicKey }) => publicKey.asymmetricKeyType);

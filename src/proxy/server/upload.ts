@@ -7,13 +7,17 @@ import { BodyPipe } from '../common/body-pipe.ts';
 import { ChunkedDecoder } from '../common/h1-chunks.ts';
 import type { RequestHead } from './h1-request-head.ts';
 
-/** Reading and discarding a body of up to this size takes less time than a new connection. */
+/**
+ * The largest body that is read and discarded after an early response. Up to this size, that takes less time
+ * than opening a new connection.
+ */
 const SMALL_BODY_BYTES = 262_144;
 
 export class Upload {
   readonly body: BodyPipe;
   readonly #pause: () => void;
   readonly #decoder: ChunkedDecoder | undefined;
+  /** The bytes that are still to come of a body with a declared length. */
   #left: number;
   readonly #isSmall: boolean;
   /** Whether the caller still waits for `100 Continue`. */
@@ -55,6 +59,7 @@ export class Upload {
   }
 
   /**
+   * Passes the body's part of `bytes` to its reader, starting at the index `from`.
    * @returns the index after the last byte that belongs to the body
    * @throws ProtocolError
    */

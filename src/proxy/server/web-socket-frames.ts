@@ -7,7 +7,10 @@
 export const GOING_AWAY: Uint8Array = Uint8Array.of(0x88, 2, 0x03, 0xe9);
 
 const OPCODE_CLOSE = 8;
-/** The bytes of the extended length, by the value that announces it. */
+/**
+ * The size in bytes of a frame's extended length. The values 126 and 127 in the header's second byte announce
+ * that such a length follows.
+ */
 const LENGTH_BYTES: Readonly<Record<number, number>> = { 126: 2, 127: 8 };
 
 export class WebSocketFrames {
@@ -20,7 +23,10 @@ export class WebSocketFrames {
     return this.#header.length === 0 && this.#payloadLeft === 0;
   }
 
-  /** @returns the offset after the present frame, or the length of `bytes` if it continues */
+  /**
+   * Advances through the current frame, starting at the index `from`. Returns the index after that frame, or
+   * the length of `bytes` if the frame continues.
+   */
   skipFrame(bytes: Uint8Array, from: number): number {
     let at = from;
     while (this.#payloadLeft === 0 && at < bytes.length) {
