@@ -22,6 +22,7 @@ export interface ListenAddress {
   readonly port: number;
 }
 
+/** The addresses of the listeners for browsers, which serve HTTPS and plain HTTP. */
 export interface PublicConfig {
   readonly host: string;
   readonly httpsPort: number;
@@ -36,8 +37,9 @@ export interface DataPlaneConfig {
   readonly isEphemeral?: boolean;
   readonly cluster: ClusterId;
   readonly id: DataPlaneId;
-  /** The id of this machine, as workers report it. Without it, no sandbox counts as near. */
+  /** The id of this machine, as workers report it. It shows which sandboxes run on the same machine. */
   readonly hostId?: string | undefined;
+  /** The listener for the callers of functions. */
   readonly caller: ListenAddress;
   /** With `https`, the listener for callers uses TLS. */
   readonly callerScheme: 'http' | 'https';
@@ -45,6 +47,7 @@ export interface DataPlaneConfig {
   readonly public?: PublicConfig | undefined;
   /** The scheme by which other data planes are called. */
   readonly peerScheme: 'tcp' | 'tls';
+  /** The listener for the requests that other data planes (peers) forward to this one. */
   readonly peer: ListenAddress;
   /**
    * The listener for `/metrics` and the health checks. Without it, the listener for callers serves
@@ -55,11 +58,14 @@ export interface DataPlaneConfig {
    * The host name under which callers and peers reach this data plane. It defaults to the listening hosts.
    */
   readonly advertiseHost: string | undefined;
-  /** The origin for callers, where they cannot reach that host. */
+  /** The origin that callers are to use, if they cannot reach `advertiseHost`. */
   readonly advertiseUrl?: string | undefined;
   /** The domain under which `Host: <name>.<domain>` names a function. */
   readonly domain: string;
-  /** A routed host also matches with this suffix. `baton dev` sets `.localhost`, which needs no DNS entry. */
+  /**
+   * A host name in a route also matches with this suffix appended. `baton dev` sets `.localhost`, which needs
+   * no DNS entry.
+   */
   readonly routeAliasSuffix?: string;
   /** The token that authenticates forwarded requests. All data planes of the cluster share it. */
   readonly peerToken: string;
@@ -72,16 +78,18 @@ export interface DataPlaneConfig {
   readonly startupGateMs: number;
   /** The timeout of one request to the leader. */
   readonly leaderTimeoutMs: number;
+  /** The first and the longest wait before the length of a queue is sent to the leader again. */
   readonly demandFirstResendMs: number;
   readonly demandMaxResendMs: number;
   /**
    * How long after a change the tables are written to the file, so that several changes are written together.
    */
   readonly saveDelayMs: number;
+  /** How long a stop lets requests in flight finish. */
   readonly drainGraceMs: number;
   /** How long a stop first waits for running asynchronous calls. */
   readonly callGraceMs: number;
-  /** How long the streams of a withdrawn sandbox may continue. */
+  /** How long streamed responses may continue after the leader has withdrawn their sandbox's endpoint. */
   readonly streamGraceMs: number;
   /** Every request that takes this long is recorded. */
   readonly slowRequestMs: number;
@@ -118,7 +126,7 @@ export interface JoinRecord {
   record(): void;
 }
 
-/** The further listeners of a data plane whose ports belong to its host. */
+/** The further listeners of a data plane that may share its ports with other data planes on its host. */
 export interface HostListeners {
   /** The listener for the calls of the host's own functions. */
   readonly relay: ListenAddress;
@@ -149,6 +157,7 @@ export interface DataPlanePorts {
   /** The listener for monitoring, which is needed if `admin` is set. */
   readonly adminFront?: HttpFront | undefined;
   readonly host?: HostListeners | undefined;
+  /** The client that sends requests to sandboxes and to other data planes. */
   readonly upstream: Upstream;
   readonly tableFile: TableFile;
   /** Without a deflater, no response is compressed. */
@@ -157,7 +166,10 @@ export interface DataPlanePorts {
   readonly jwt?: JwtPort;
   /** Keeps the key sets of JWT issuers over a restart. */
   readonly keySetFile?: TableFile;
-  /** The keys in `tls.peers`, of which one must have signed a voucher. */
+  /**
+   * The keys in the setting `tls.peers`. One of them must have signed a voucher, the header which proves that
+   * a request comes from a function or from the holder of an API token.
+   */
   readonly peers?: Pick<ReadonlySet<string>, 'has'> | undefined;
   /** The queue of asynchronous calls. Without it, they are rejected. */
   readonly callStore?: CallStore | undefined;
@@ -175,9 +187,9 @@ export interface DataPlanePorts {
 }
 
 /**
- * The most rows of each list in one report (data-plane-report.ts), so that the report always fits a message.
- * Of the withdrawn endpoints, those with the most requests in flight come first, because the leader takes a
- * missing one as drained.
+ * The most rows of each list in one report to the leader, so that the report always fits a message.
+ * data-plane-report.ts describes the lists. Of the withdrawn endpoints, those with the most requests in
+ * flight come first, because the leader assumes that an endpoint missing from the list has no requests left.
  */
 export const reportBounds: {
   readonly loads: number;

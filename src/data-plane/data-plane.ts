@@ -19,6 +19,7 @@ import { Parts } from './parts.ts';
 const LAST_WORD_MS = 250;
 
 export class DataPlane {
+  /** The port on which other data planes reach this one. It is 0 until `start` has opened it. */
   peerPort = 0;
   readonly #config: DataPlaneConfig;
   readonly #ports: DataPlanePorts;
@@ -49,8 +50,10 @@ export class DataPlane {
     const { tables, access, publicListeners, listeners } = this.#parts;
     const { peer } = this.#config;
     await Promise.all([tables.load(), access.keySets.load(), publicListeners?.certificates.load()]);
+    // Tables from the file may be outdated, so requests first wait briefly for a leader to confirm them.
     if (tables.synced) this.#parts.startupGate.close(this.#config.startupGateMs);
     this.#parts.run();
+    // Ports that are shared with other data planes of the host open later, because those can serve meanwhile.
     if (!listeners.areShared) await listeners.open();
     this.peerPort = (
       await peerFront.listen(peer, (request) => this.#parts.peerReception.onPeer(request))

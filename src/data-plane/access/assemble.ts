@@ -1,7 +1,8 @@
 /**
  * Creates the parts of a data plane's access control, and connects them to its ports and tables. parts.ts
  * calls it once. The main part is the gate (gate.ts), which admits or rejects each request. The others check
- * JWTs and the vouchers of calling functions, and apply rate limits.
+ * JWTs, apply rate limits, and check vouchers: signed headers which prove that a request comes from a
+ * function.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import type { JwtPort } from '../../ports/jwt.ts';
@@ -19,6 +20,7 @@ import { Vouchers } from './vouchers.ts';
 
 export interface Access extends FaultSource {
   readonly gate: Gate;
+  /** The cached public keys of JWT issuers. */
   readonly keySets: KeySets;
   readonly rateLimits: RateLimits;
 }

@@ -15,11 +15,12 @@ const ERROR_CODES: Partial<Record<ErrorReason, string>> = {
   'insufficient-scope': 'insufficient_scope',
 };
 /**
- * Matches a value that needs no escapes in a quoted string. Two of the longest fit into the 4 KiB that nginx
- * has for response headers.
+ * Matches a value that needs no escapes in a quoted string. The length is limited so that two such values fit
+ * into the 4 KiB that nginx has for response headers.
  */
 const QUOTABLE = /^[\x20\x21\x23-\x5b\x5d-\x7e]{1,1024}$/;
 
+/** Whether a rejection for this reason concerns the credential, and so gets the header. */
 export const isChallenged = (reason: ErrorReason): boolean => reason in ERROR_CODES;
 
 /**

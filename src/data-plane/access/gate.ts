@@ -37,6 +37,7 @@ import type { RateLimits } from './rate-limits.ts';
 import type { ResourceMetadata } from './resource-metadata.ts';
 import type { Vouchers } from './vouchers.ts';
 
+/** The result for a request that the gate lets pass. */
 export interface Admission {
   /**
    * The request to use instead of the original. It lacks the caller's key, enforces `maxBody`, and adds CORS
@@ -70,14 +71,16 @@ interface Entrant {
 const NO_SETTINGS: FunctionSettings = {};
 /**
  * The settings that may make the gate reject or change a request. `oldRevisions` is left out, because it
- * restricts only some of a function's addresses, which `isInternalAt` finds.
+ * restricts only some of a function's addresses (the names under which the function or one of its revisions
+ * is called). `isInternalAt` finds those.
  */
 const RESTRICTIONS = settingsWithEffect('restricts-callers', 'restricts-requests').filter(
   (name) => name !== 'oldRevisions',
 );
 /**
- * A challenge that also offers Basic authentication. Some senders, such as Amazon SNS, send a password only
- * after it. Browsers do not get it, because they would open a dialog.
+ * A challenge (the `WWW-Authenticate` headers of a 401) that also offers Basic authentication. Some senders,
+ * such as Amazon SNS, send a password only after such a challenge. Browsers do not get it, because they would
+ * open a dialog.
  */
 const WITH_BASIC: HeaderList = [
   ['www-authenticate', 'Basic realm="baton"'],
@@ -152,6 +155,7 @@ export class Gate {
     return this.#options.resourceMetadata.serves(request, callId);
   }
 
+  /** Returns the request's voucher, or undefined if it has no valid one. */
   voucherOf({ headers }: InboundRequest): Voucher | undefined {
     const text = headerOf(headers, VOUCHER_HEADER);
     return text === undefined ? undefined : this.#options.vouchers.read(text, this.#options.specs.voucherKey);
@@ -215,6 +219,7 @@ export class Gate {
       return this.#refuseJwt(entrant, 'invalid-credential', 'send only one Authorization header');
     const caller = jwt.recall(token, settings.jwt);
     if (caller !== undefined) return this.#limit(entrant, caller, request.headers);
+    // The verification is asynchronous, so the caller may leave or stall before it ends.
     let isGone = false;
     request.onGone((how) => {
       isGone = true;

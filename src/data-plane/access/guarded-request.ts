@@ -53,6 +53,8 @@ export class GuardedRequest implements InboundRequest {
   onGone(handler: (how: Gone) => void): void {
     this.#onGone = handler;
     this.#request.onGone((how) => {
+      // Once the body is too large, `#refuse` reports that to the handler, so other reasons are not passed
+      // on.
       if (!this.#isTooLarge) handler(how);
     });
   }
@@ -85,7 +87,8 @@ export class GuardedRequest implements InboundRequest {
             if (bytes <= maxBytes) return sink.write(chunk);
             if (this.#isTooLarge) return false;
             this.#isTooLarge = true;
-            // The failure is deferred, because the reader may still be starting the body.
+            // The failure is deferred, because this write may happen while the body's reader is still inside
+            // `start`.
             queueMicrotask(() => {
               this.#refuse();
               sink.fail(TOO_LARGE);

@@ -1,7 +1,7 @@
 /**
- * Checks a caller's JWT against a function's rule, for gate.ts, and derives the caller's identity from it.
- * key-sets.ts provides the issuer's public keys. A verification takes about 0.4 ms, so a valid token is
- * remembered until it expires or its key set changes.
+ * Checks a caller's JWT against a function's rule (its `jwt` setting), for gate.ts, and derives the caller's
+ * identity from the token. key-sets.ts provides the issuer's key set, that is, its public keys. A
+ * verification takes about 0.4 ms, so a valid token is remembered until it expires or the key set changes.
  */
 import { hash } from 'node:crypto';
 import { judgeClaims } from '../../core/access/jwt-claims.ts';
@@ -30,6 +30,7 @@ interface Remembered {
   readonly rule: string;
 }
 
+/** Matches the form of a JWT: three parts in base64url, separated by dots. */
 const COMPACT_JWS = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 /**
  * Remembered tokens are looked up by this many characters at the end of their signature, because V8 hashes
@@ -49,8 +50,8 @@ export class JwtCheck {
   readonly #keySets: KeySets;
   readonly #remembered = new RecentMap<string, Remembered>(limits.rememberedTokens);
   /**
-   * The number of running verifications for each issuer. Each has its own limit, so that an issuer that does
-   * not respond delays no other's callers.
+   * The number of running verifications for each issuer. Each issuer has its own limit, so that one that does
+   * not respond does not delay callers with the tokens of another.
    */
   readonly #waiting = new Map<Source, number>();
   readonly #ruleTexts = new WeakMap<JwtRule, string>();
@@ -70,6 +71,10 @@ export class JwtCheck {
     return known.keySet === source.keySet && !this.#isOverdue(source) ? known.caller : undefined;
   }
 
+  /**
+   * Verifies the token, after a fetch of the key set if needed. Returns its caller, or the reason to reject
+   * it.
+   */
   async verify(token: string, rule: JwtRule): Promise<CallerIdentity | Refusal> {
     if (token.length > limits.jwtChars || !COMPACT_JWS.test(token))
       return invalid('the token is not a valid JWT');
@@ -107,8 +112,9 @@ export class JwtCheck {
   }
 
   /**
-   * Whether the key set is so old that requests must wait for a new one. After a time without requests, the
-   * issuer may have withdrawn a key long ago. Requests do not wait for an issuer that is known to be down.
+   * Whether the key set is so old that requests must wait for a new one. Requests trigger the fetches, so
+   * after a time without requests the set may contain a key that the issuer withdrew long ago. Requests do
+   * not wait for an issuer that is known to be down.
    */
   #isOverdue({ refreshAtMs, failure }: Source): boolean {
     return failure === undefined && this.#clock.now() >= refreshAtMs + limits.keySetAgeMs;
@@ -146,8 +152,8 @@ export class JwtCheck {
 }
 
 /**
- * Names the caller of a token without a subject, by a hash of the token's payload. Its holder could vary the
- * signature, but not the payload.
+ * Names the caller of a token without a subject, by a hash of the token's payload. The signature is left out,
+ * because the token's holder could vary it, and so get several names.
  */
 function unnamed(token: string): string {
   return `unnamed-${hash('sha256', token.split('.')[1] ?? '', 'base64url').slice(0, 22)}`;

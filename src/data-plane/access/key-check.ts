@@ -1,6 +1,7 @@
 /**
- * Finds the function's key that matches the secret which a caller has sent, for gate.ts. The table has only
- * the hashes of secrets. Hashing costs more than the rest of the gate, so the secrets of valid keys are
+ * Finds the function's key that matches the secret which a caller has sent, for gate.ts. A function with
+ * `access: key` admits only callers with one of its keys. The data plane's table of keys has only the hashes
+ * of their secrets. Hashing costs more than the other access checks, so the secrets of valid keys are
  * remembered, only in memory.
  */
 import { hash } from 'node:crypto';

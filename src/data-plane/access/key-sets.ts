@@ -33,11 +33,12 @@ export interface Source {
    * fetched or loaded.
    */
   keySet: KeySet | undefined;
+  /** The time from which a use of the key set starts a new fetch. */
   refreshAtMs: number;
   /** The time at which a whole burst of `FETCHES` is allowed again (KS1). */
   restedAtMs: number;
   fetching: Promise<void> | undefined;
-  /** The reason, for callers, why the last fetch failed. It is undefined if that succeeded. */
+  /** The reason why the last fetch failed, in words that callers may see. It is undefined after a success. */
   failure: string | undefined;
 }
 
@@ -73,8 +74,8 @@ export class KeySets {
   }
 
   /**
-   * Returns a fault for each issuer in use whose last fetch failed. These are fetched again, so that a fault
-   * ends without a new request.
+   * Returns a fault for each issuer that a function uses and whose last fetch failed. The key sets of those
+   * issuers are fetched again when that is due, so that a fault ends without a new request.
    */
   faults(users: IssuerUsers): Fault[] {
     const faults: Fault[] = [];
@@ -97,6 +98,8 @@ export class KeySets {
   refresh(source: Source, rule: JwtRule): Promise<void> {
     if (source.fetching !== undefined) return source.fetching;
     const now = this.#options.clock.now();
+    // Each fetch moves `restedAtMs` one pause further. A fetch is refused if that time would be more than
+    // `FETCHES` pauses ahead.
     const restedAtMs = Math.max(source.restedAtMs, now) + limits.keySetPauseMs;
     if (restedAtMs - now > FETCHES * limits.keySetPauseMs) return Promise.resolve();
     source.restedAtMs = restedAtMs;

@@ -30,10 +30,12 @@ export function otherKeysOf({ headers, target }: InboundRequest): string[] {
   return [...new Set(texts.join('\n').match(SECRET))].slice(0, MAX_OFFERED);
 }
 
+/** Removes the headers that contain the secret. */
 export function headersWithout(headers: HeaderList, secret: string): HeaderList {
   return headers.filter((header) => !plainValueOf(header).includes(secret));
 }
 
+/** Removes the query parameters that contain the secret from a request's path and query. */
 export function targetWithout(target: string, secret: string): string {
   const mark = target.indexOf('?');
   if (mark === -1 || !target.includes(secret, mark)) return target;

@@ -18,7 +18,7 @@ type Functions = Pick<SpecReplica, 'find' | 'functionAt'>;
 export interface PreviewCall {
   /** The address to call instead. It is undefined if no function of the preview can have that address. */
   readonly address: FunctionName | undefined;
-  /** The message for a function that does not exist. */
+  /** The error message for the caller, in case the preview has no such function. */
   readonly notFound: string;
 }
 
@@ -39,7 +39,8 @@ export function previewCall(
   if (fn?.settings?.preview?.name === preview.name || preview.allowCalls?.includes(name) === true)
     return undefined;
   const own = calledName(preview, name) as FunctionName;
-  // Without a function of that name, the address may lead to a tag of the original function.
+  // In the preview, the function is named `own`. If there is no such function, that same address may name a
+  // tag (an alias of a revision) of the original function, which the call must not reach (PV2).
   const found = functions.functionAt(own);
   const isPossible = isLabel(own) && (found === undefined || found.settings?.preview?.name === preview.name);
   return {
@@ -49,8 +50,9 @@ export function previewCall(
 }
 
 /**
- * Returns the preview that the caller belongs to, if any. A function is not in the table during its first
- * trial start, and while its last sandboxes stop. Its name decides then.
+ * Returns the preview that the caller belongs to, if any. A function is not in the table while its first
+ * deployment starts a sandbox as a trial, and while its last sandboxes stop. The preview is then inferred
+ * from the caller's name, which consists of the original function's name and the preview's.
  */
 function previewOf(
   functions: Functions,

@@ -1,10 +1,12 @@
 /**
- * Adjusts the headers by which the adapter of a Lambda project, inside its sandbox, admits callers to the
- * project's protected routes. attempt.ts calls it for each request.
+ * Adjusts the headers by which a project written for AWS Lambda admits callers to its protected routes. The
+ * check itself is made by the adapter, the code that baton packages with the project and that runs inside its
+ * sandbox. attempt.ts calls this file for each request.
  *
- * Other functions may call those routes only while the function is internal. That setting can change after
- * the adapter was packaged, so the data plane applies it. core/model/functions/protected-routes.ts explains
- * the rule, and derives the two fields of the revision that are read here.
+ * Other functions may call those routes only while the function is internal, that is, hidden from callers
+ * outside the cluster. That setting can change after the adapter was packaged, so the data plane applies it.
+ * core/model/functions/protected-routes.ts explains the rule, and derives the two fields of the revision that
+ * are read here.
  */
 import { functionOf, type CallerIdentity } from '../../core/model/functions/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';

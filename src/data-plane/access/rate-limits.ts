@@ -35,7 +35,9 @@ export class RateLimits {
     return this.#limiter.size;
   }
 
-  /** Counts a request. Returns 0 if it is admitted, and otherwise the time until the next one is. */
+  /**
+   * Counts a request. Returns 0 if it is admitted, and otherwise the milliseconds until a request would be.
+   */
   take(
     uid: FunctionUid,
     limit: RateLimit,
@@ -52,7 +54,10 @@ export class RateLimits {
     return waitMs;
   }
 
-  /** Subtracts the usage of another data plane. The leader also returns this one's own, which is ignored. */
+  /**
+   * Subtracts the usage of another data plane from the buckets here. The leader broadcasts each usage to all
+   * data planes, so this one also receives its own, and ignores it.
+   */
   onUsage({ dataPlane, rows }: NonNullable<SpecBatch['usage']>): void {
     const { clock, limitOf, self } = this.#options;
     if (dataPlane === self) return;
@@ -67,8 +72,9 @@ export class RateLimits {
   }
 
   /**
-   * Returns whose bucket a request uses: that of the whole function, of the caller's identity, or of its
-   * network. The functions of a worker share its address, so calling functions are counted by name instead.
+   * Returns whose bucket a request uses: that of the whole function, of the caller's identity, or of the
+   * caller's network. All functions on a worker share the worker's IP address, so calling functions are
+   * counted by name instead.
    */
   #subjectOf({ per }: RateLimit, request: InboundRequest, caller: CallerIdentity | undefined): string {
     if (per === 'function') return '';

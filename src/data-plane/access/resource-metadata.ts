@@ -60,8 +60,9 @@ export class ResourceMetadata {
     const { origin, prefix } = this.#baseOf(request);
     const standard = WELL_KNOWN + (path === '/' ? '' : path);
     const owner = this.#functionAt(host, standard);
-    // A function that has a route for the metadata serves its own. One that merely has the rest of the host
-    // does not, so the URL with `WELL_KNOWN` after the path is given instead.
+    // A function that has a route for the standard URL serves the metadata itself, so that URL is given. A
+    // function that merely gets all other paths of the host would receive the request without serving the
+    // metadata. In that case the URL with `WELL_KNOWN` after the path is given instead.
     const isServed = owner === fn || (owner !== undefined && owner !== this.#functionAt(host, '/'));
     const metadataUrl =
       origin + (isServed && prefix === '' ? standard : prefix + path.replace(/\/?$/, `${WELL_KNOWN}$&`));
@@ -98,6 +99,8 @@ function documentOf(url: string, rule: JwtRule): object {
   const isOrigin = !/\/\/.*\//.test(url);
   const scopes = scopesToRequest(rule, url);
   return {
+    // An origin can be written with or without a final slash. The form that the rule accepts as an audience
+    // is used.
     resource: isOrigin && [audience].flat().includes(`${url}/`) ? `${url}/` : url,
     authorization_servers: [issuer],
     bearer_methods_supported: ['header'],

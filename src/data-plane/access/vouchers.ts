@@ -12,6 +12,10 @@ import { throttledWarning, type Warning } from '../invocation/warnings.ts';
 
 export class Vouchers {
   readonly #clock: Clock;
+  /**
+   * The keys of the processes that may sign a voucher (`tls.peers`). Without the list, the signer is not
+   * checked.
+   */
   readonly #peers: DataPlanePorts['peers'];
   readonly #logExpired: Warning;
   readonly #logUnlisted: Warning;
@@ -35,7 +39,8 @@ export class Vouchers {
 
   /**
    * Returns the voucher if it is valid.
-   * @param publicKey is undefined until a leader has sent one, and no voucher is valid then
+   * @param publicKey the key that verifies vouchers. It is undefined until a leader has sent one, and no
+   * voucher is valid then.
    */
   read(text: string, publicKey: string | undefined): Voucher | undefined {
     if (publicKey !== this.#publicKey) this.#verified = new RecentMap(limits.rememberedTokens);

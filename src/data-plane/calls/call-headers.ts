@@ -23,8 +23,10 @@ export function asksForAsync(headers: HeaderList): boolean {
 }
 
 /**
- * Whether `async: false` forbids this call. A caller from outside can then only use an asynchronous route,
- * and cannot delay the call.
+ * Whether the function's setting `async: false` forbids this call. The setting restricts callers other than
+ * functions and holders of API tokens. They cannot delay a call, and can only make one through a route that
+ * is configured as asynchronous.
+ * @param isByRoute whether such a route has made the request asynchronous
  */
 export function isAsyncDisabled(
   { settings }: RoutedFunction,

@@ -77,7 +77,10 @@ export class Calls {
     await this.#parts?.runner.finish(this.#options.config.callGraceMs, onWait);
   }
 
-  /** Resolves when no call runs here any more. Requests are served until {@link close}. */
+  /**
+   * Takes the second step of a stop, and resolves when no call runs here any more. Requests are served until
+   * {@link close}.
+   */
   async drain(graceMs: number): Promise<void> {
     this.#parts?.waits.stop();
     await this.#parts?.runner.stop(graceMs);
@@ -106,7 +109,7 @@ export class Calls {
     void this.#parts.submissions.submit(reply, submission);
   }
 
-  /** Serves a request to a call's `Location`, if `admit` lets it pass. */
+  /** Serves a request for a call's status, result or cancellation, if `admit` lets it pass. */
   serve(request: InboundRequest, callId: string, asked: StatusRequest, admit: Admit): void {
     const { metrics, tables } = this.#options;
     const reply = new Reply(request, callId, metrics);
@@ -128,8 +131,9 @@ export class Calls {
     const { link, metrics } = this.#options;
     const order = compareFence(orders.fence, link.fence);
     if (order < 0) metrics.fenced.inc();
-    // Orders with a higher fence can be dropped too. A new leader repeats its roll call, the request to list
-    // the calls that run here, and its beacon arrives before that.
+    // Orders with a higher fence can be dropped too. They come from a new leader whose beacon has not arrived
+    // yet. That leader repeats its roll call (the request to list the calls that run here), and the beacon
+    // arrives before the repetition.
     if (order !== 0) return;
     if (orders.output !== undefined) return runner.onOutput(orders.output);
     submissions.counted(orders.backlogs);

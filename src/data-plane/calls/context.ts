@@ -56,6 +56,9 @@ export class Reply {
     });
   }
 
+  /**
+   * Sends the response, unless the request is over. `outcome` is the label under which the metrics count it.
+   */
   send(
     outcome: string,
     status: number,
@@ -99,7 +102,10 @@ export class Reply {
   }
 }
 
-/** Asks the leader about an address that is not in the table. */
+/**
+ * Asks the leader about an address (the name of a function, revision or tag) that this data plane does not
+ * know.
+ */
 export function lookUp(
   { lookups, clock, config }: CallsContext,
   address: FunctionName,

@@ -35,8 +35,8 @@ export interface Submitter {
   /** The caller's identity, as access control has established it. */
   readonly caller: string | undefined;
   /**
-   * The host and prefix of a route or a trusted proxy. It is undefined for the address of a data plane, which
-   * a retry may change.
+   * The host and path prefix that the caller used, if they come from a route or a trusted proxy. It is
+   * undefined if the caller used a data plane's own address, because a retry may go to another data plane.
    */
   readonly site: string | undefined;
 }
@@ -44,16 +44,21 @@ export interface Submitter {
 export interface Idempotency {
   /** The parts from which the call's id is derived, so that the same parts give the same call. */
   readonly key: readonly string[];
-  /** A hash of the request, followed by one of its other headers if it has any. */
+  /**
+   * A hash of the method, address, path and body. If the request has headers that are neither ignored nor
+   * part of `key`, a dot and a hash of those follow.
+   */
   readonly fingerprint: string;
 }
 
+/** Derives the key and the fingerprint of a request. `given` is the value of its `Idempotency-Key`. */
 export function idempotencyOf(given: string, request: CallRequest, { caller, site }: Submitter): Idempotency {
   const { address, method, target, body } = request;
   const credentials = site === undefined ? [] : [site];
   const others: string[] = [];
   for (const [name, value] of request.headers) {
-    // The subject of a JWT stays the same when its token is renewed.
+    // The `Authorization` header with a JWT is skipped, because the token may be renewed between tries.
+    // `caller` has the token's subject, which stays the same.
     if (TRANSPORT.test(name) || (name === 'authorization' && caller?.startsWith('jwt:') === true)) continue;
     if (name === 'cookie')
       for (const cookie of value.split(';')) {
@@ -70,8 +75,9 @@ export function idempotencyOf(given: string, request: CallRequest, { caller, sit
 }
 
 /**
- * Whether a submission matches the stored call (IK3). A call that was stored without other headers, like all
- * of release 0.3, matches any such headers, because a caller could get it anyway by omitting them.
+ * Whether a submission's fingerprint matches that of the stored call (IK3). A stored fingerprint without a
+ * hash of headers, like all of release 0.3, matches a request with any headers. That reveals nothing, because
+ * the caller could get the stored call anyway by omitting its headers.
  */
 export function isRepeat(stored: string, fingerprint: string): boolean {
   return stored === fingerprint || fingerprint.startsWith(`${stored}.`);

@@ -40,9 +40,15 @@ import { delayOf } from './call-headers.ts';
 import { lookUp, type CallsContext } from './context.ts';
 import { StoredRequest } from './stored-request.ts';
 
-/** After this long without a slot the call returns to the leader, which may choose another data plane. */
+/**
+ * A call that has waited this long for a slot (room for one request at a sandbox) returns to the leader,
+ * which may choose another data plane.
+ */
 const QUEUE_MS = 30_000;
-/** An acquisition that takes longer frees its slot for synchronous requests, and queues again afterwards. */
+/**
+ * If the write of an acquisition takes longer than this, the call frees its slot for synchronous requests. It
+ * queues again once the write has ended.
+ */
 const SLOT_MS = 1_000;
 /** The interval at which a call is checked for its `maxAge` while its response does not end. */
 const AGE_CHECK_MS = 1_000;
@@ -60,9 +66,9 @@ const BROKEN = 'the connection to the sandbox was lost during the response';
 
 /**
  * The way in which a run has ended:
- * - `written`: the store has the call's next record, or that of another writer.
+ * - `written`: the store has the call's next record, from this run or from another writer.
  * - `dropped`: the run has written no outcome.
- * - `gone`: the call is not open.
+ * - `gone`: the call has already ended, or does not exist.
  */
 export type RunEnd = 'written' | 'dropped' | 'gone';
 
@@ -78,15 +84,18 @@ export class CallRun {
   /** Receives the log lines of the attempt. It is set when the run asks for them. */
   onOutput: ((lines: readonly string[] | undefined) => void) | undefined;
   readonly #context: CallsContext;
+  /** Tells the store's operations whether to retry after a failure. They do until the run is aborted. */
   readonly #isPatient: Patience = () => this.#ending !== 'aborted';
   #acquisition: CallHead | undefined;
   #acquiredMs = 0;
   #timeoutMs = 0;
+  /** Whether the write of the acquisition is in flight. */
   #isClaiming = false;
   #ending: 'withdrawn' | 'interrupted' | 'aborted' | undefined;
   #invocation: Invocation | undefined;
   #observed: ObservedRequest | undefined;
   #finish: ((result: Result) => void) | undefined;
+  /** The timer that ends an attempt whose response does not end. */
   #drain: Timer | undefined;
 
   constructor(context: CallsContext, assigned: CallRef) {
@@ -125,7 +134,7 @@ export class CallRun {
 
   /**
    * Runs the call, and writes its outcome.
-   * @param isUnattended whether there may be no leader to settle the call
+   * @param isUnattended whether there may be no leader to clean up after the call's end
    * @throws BatonError if the store fails for good
    */
   async run(isUnattended: () => boolean): Promise<RunEnd> {
@@ -140,6 +149,7 @@ export class CallRun {
     if (typeof revision === 'string') return this.#abandon(head, request, revision);
     const reason = abandonReason(head, this.#policy(), clock.wall());
     if (reason !== undefined) return this.#abandon(head, request, reason);
+    // The call may demand a lowest revision number. It is postponed while no such revision has traffic.
     const since = Number(headerOf(request.headers, SINCE_HEADER) ?? 0);
     const able = revision.number >= since ? revision : this.#servingSince(since);
     if (able === undefined) return this.#write(postponed(head, since, clock.wall()), request);
@@ -163,8 +173,9 @@ export class CallRun {
     }, this.#isPatient);
     if (outcome.kind === 'response')
       this.#context.metrics.callAttempts.inc(isOpen(next) ? 'retried' : next.state);
-    // The leader normally removes the call's open record. Without a leader, the record of the end may expire
-    // first, and the open one would run again. If a follow-up is due, the open record stays, because a new
+    // A call that has not ended has an open record in the store, and its end is a separate record. The leader
+    // normally removes the open record. Without a leader, the record of the end may expire first, and the
+    // call would run again. If a follow-up call is due (`next.next`), the open record stays, because a new
     // leader finds the call by it.
     if (isWritten && !isOpen(next) && next.next === '' && isUnattended())
       await records.removeLeftovers(next, this.#isPatient);
@@ -244,6 +255,8 @@ export class CallRun {
 
   #invoke(head: CallHead, stored: CallRequest, revision: RoutedRevision): void {
     const { clock, dispatcher, startDelays } = this.#context;
+    // A revision without sandboxes needs a cold start. While those are backed up, the call returns to the
+    // queue.
     if (dispatcher.isAtZero(revision.id) && !startDelays.admits(clock.now()))
       return this.#settle(NO_CAPACITY);
     const added = [

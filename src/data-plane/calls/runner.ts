@@ -29,6 +29,7 @@ export class Runner {
   #dropped: DroppedCall[] = [];
   #awaited: CallRef[] = [];
   #isReportDue = false;
+  /** Whether a leader has sent any orders yet. */
   #isAsked = false;
   #isStopping = false;
   #onIdle: (() => void) | undefined;
@@ -43,7 +44,8 @@ export class Runner {
     this.#isAsked = true;
     for (const id of aborted) {
       const run = this.#runs.get(id);
-      // A run whose acquisition is later than the records that the leader has seen is not aborted.
+      // `backlogs.seq` shows up to which record the leader has read the store. If the run has a later record,
+      // the order to abort is based on outdated records, and is ignored.
       if (run !== undefined && run.seq <= backlogs.seq) run.abort();
     }
     for (const call of assigned) this.#begin(call);
@@ -62,8 +64,8 @@ export class Runner {
   }
 
   /**
-   * Starts no more calls, and waits for each running one until its timeout.
-   * @param onWait is called with their number, once a second
+   * Takes the first step of a stop: starts no more calls, and waits for each running one until its timeout.
+   * @param onWait is called with the number of running calls, once a second
    */
   async finish(limitMs: number, onWait: (running: number) => void): Promise<void> {
     const { clock, forwardedCalls } = this.#context;
@@ -73,8 +75,9 @@ export class Runner {
     for (const run of this.#runs.values()) run.withdraw();
     for (;;) {
       const own = [...this.#runs.values()].filter(({ leftMs }) => leftMs > 0).length;
-      // Forwarded calls are rejected only once its own have ended. Otherwise one long call would hold up the
-      // calls of every revision that this data plane owns.
+      // Other data planes forward calls to this one for the revisions that it owns (only the owner sends
+      // requests to their sandboxes). Such calls are rejected only once this data plane's own calls have
+      // ended. Otherwise one long call would block the calls of all those revisions.
       forwardedCalls.isClosed = own === 0;
       const running = own + forwardedCalls.runningAt(clock.now());
       if (running === 0 || clock.now() >= endMs) return;
@@ -101,7 +104,8 @@ export class Runner {
   #begin(call: CallRef): void {
     const earlier = this.#runs.get(call.id);
     if (earlier !== undefined && earlier.seq >= call.seq) return;
-    // The leader keeps below the limit, except for the calls of a previous leader.
+    // A leader assigns at most `callsPerDataPlane` calls. Twice as many are accepted, because the calls of a
+    // previous leader may still run.
     if (this.#isStopping || this.#runs.size >= 2 * limits.callsPerDataPlane) return this.#drop(call, false);
     earlier?.abort();
     const run = new CallRun(this.#context, call);

@@ -22,7 +22,10 @@ import { durationOf } from './call-headers.ts';
 import { lookUp, type CallsContext, type Reply } from './context.ts';
 import type { Waits } from './waits.ts';
 
-/** With a call id after it, this path belongs to baton on every host. */
+/**
+ * The start of a call's URL. Followed by a call id, this path is served by baton on every host, not by a
+ * function.
+ */
 export const CALLS_PATH = '/.baton/calls/';
 
 const NO_STORE: readonly [string, string] = ['cache-control', 'no-store'];
@@ -44,6 +47,7 @@ export function statusRequestOf(target: string): StatusRequest | undefined {
 export class Statuses {
   readonly #context: CallsContext;
   readonly #waits: Waits;
+  /** Limits the number of requests that wait with `?wait`. The functions share the limit. */
   readonly #waiting = new SharedBudget(limits.callWaiters);
 
   constructor(context: CallsContext, waits: Waits) {
@@ -52,8 +56,8 @@ export class Statuses {
   }
 
   /**
-   * Looks up the function of a call when that is not in the table. A deleted function has no access rules, so
-   * only the status of its cancelled calls is shown.
+   * Looks up the function of a call when the data plane's table lacks that function. A deleted function has
+   * no access rules to check, so only the status of its cancelled calls is shown.
    * @returns the function if it does exist; otherwise this method has responded to the request
    */
   async findFunction(reply: Reply, { id, wantsResult }: StatusRequest): Promise<RoutedFunction | undefined> {
@@ -67,6 +71,7 @@ export class Statuses {
     const answer = await lookUp(this.#context, head.name);
     const fn = tables.specs.get(uid);
     if (fn !== undefined) return fn;
+    // A higher uid under the same name means that the function was deleted and created again.
     const isDeleted = answer === 'unknown' || (tables.specs.find(head.name)?.uid ?? 0) > uid;
     if (!isDeleted) reply.refuse(answer === 'found' ? 'not-synced' : 'no-leader');
     else if (head.state !== 'cancelled' || wantsResult)
@@ -119,7 +124,8 @@ export class Statuses {
     if (head.state !== 'cancelled') return reply.refuse('call-ended', `the call has already ${head.state}`);
     reply.json('call-status', 200, statusOf(head), [NO_STORE]);
     this.#waits.wake(id);
-    // The leader does this too, but there may be none until the record of the cancellation expires.
+    // The call's earlier records are removed. The leader does that too, but there may be no leader until the
+    // record of the cancellation has expired.
     await records.removeLeftovers(head, isPatient);
   }
 }

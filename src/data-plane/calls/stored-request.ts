@@ -15,7 +15,7 @@ const NOT_STORED: ReadonlySet<string> = new Set(['content-length', 'trailer', 'x
 export interface ResponseHandlers {
   /** The headers have arrived, and the body follows. */
   onHead(): void;
-  /** The body has passed the limit, and is discarded. */
+  /** The body has passed the size that can be stored. It is discarded, but still read to its end. */
   onOverflow(): void;
   onEnd(response: CallResponse, isTruncated: boolean): void;
   /** The body has broken off. */
@@ -43,7 +43,7 @@ export class StoredRequest implements InboundRequest {
     this.#handlers = handlers;
   }
 
-  /** Does nothing, because no caller can leave. The run ends its invocation directly. */
+  /** Does nothing, because no caller can leave. run.ts ends an attempt directly if it has to. */
   onGone(): void {}
 
   respond(status: number, all: HeaderList, body: ByteSource | Uint8Array | undefined): void {

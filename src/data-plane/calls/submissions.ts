@@ -27,8 +27,8 @@ import { idempotencyOf, isRepeat, type Submitter } from './idempotency.ts';
 import { CALLS_PATH } from './statuses.ts';
 
 /**
- * The leader's counts of open calls are forgotten after this time. A leader with open calls sends them every
- * second, so counts of this age mean that the last ones were lost.
+ * The leader's counts of open calls (those that have not ended) are forgotten after this time. A leader with
+ * open calls sends the counts every second, so counts of this age mean that the last ones were lost.
  */
 const COUNTS_VALID_MS = 30_000;
 const TOO_LARGE = `the body of an asynchronous call is limited to ${limits.callBodyBytes} bytes; store the data elsewhere and send its address`;
@@ -40,9 +40,10 @@ const NOT_STORED: ReadonlySet<string> = new Set(['accept-encoding', 'te', 'x-cal
 
 export interface Submission {
   readonly fn: RoutedFunction;
+  /** The name that was called: that of the function, or of one of its revisions or tags. */
   readonly address: FunctionName;
   readonly target: string;
-  /** The part of the path that a host route removed. */
+  /** The path prefix that was removed by a host route, a rule that maps a host and path to a function. */
   readonly prefix: string | undefined;
   /** The identity that access control has established. Idempotency keys of different callers never match. */
   readonly caller: string | undefined;
@@ -51,6 +52,7 @@ export interface Submission {
 export class Submissions {
   readonly #context: CallsContext;
   readonly #admission = new Admission();
+  /** Limits the memory of the request bodies that are being received or stored. */
   readonly #bodies = new SharedBudget(limits.bufferedRevisionBytes);
   #countedMs = Number.POSITIVE_INFINITY;
 
@@ -120,6 +122,7 @@ export class Submissions {
     });
   }
 
+  /** Builds the request as it is stored, with the headers that the function will receive. */
   #stored({ request }: Reply, submission: Submission, body: Uint8Array): CallRequest {
     const { fn, address, target, prefix } = submission;
     const caller = callerToTell(request, target, fn.name, this.#context.isTrustedProxy, prefix);
@@ -129,6 +132,7 @@ export class Submissions {
     return { address, method: request.method, target, headers, body };
   }
 
+  /** Describes who submits the call, and at which site. Both are part of the call's idempotency key. */
   #submitter({ request }: Reply, { fn, target, prefix, caller }: Submission): Submitter {
     const { isTrustedProxy } = this.#context;
     const told = callerToTell(request, target, fn.name, isTrustedProxy, prefix);
@@ -149,7 +153,8 @@ export class Submissions {
     const { records, clock } = this.#context;
     const { idempotencyKey, delayMs } = wishes;
     const patience = records.patience();
-    // A caller that has left gives up its turn.
+    // The store's operations are retried while this returns true. If the store is busy and the caller has
+    // left, the call gives up its place in the line.
     const isPatient: Patience = (failure) => patience(failure) && !(reply.isOver && isBusy(failure));
     const { fn } = submission;
     const { key, fingerprint = '' } =
@@ -179,6 +184,7 @@ export class Submissions {
     this.#answer(reply, head, earlier);
   }
 
+  /** Returns the reason why the limits of the queue forbid this call, or undefined if they allow it. */
   #refusal(
     { uid, name, settings }: RoutedFunction,
     request: CallRequest,
@@ -216,11 +222,14 @@ export class Submissions {
           return written.head;
         }
         const current = written.current?.head;
-        // A caller that has left may have repeated its submit elsewhere, and then canceled that call.
+        // An earlier call has this id. It is replaced only if it has freed its idempotency key, and this
+        // caller is still there. A caller that has left may have repeated its submission elsewhere, and then
+        // cancelled that call.
         const mayReplace = head.fingerprint !== '' && !reply.isOver;
         if (current !== undefined && !(mayReplace && hasFreedKey(current, head.createdMs))) return current;
         seq = current?.seq ?? 0;
-        // The record of the earlier end has another key, and would stay listed.
+        // The record of the earlier call's end is stored under another key, and would stay listed. So it is
+        // noted as a leftover, to be removed.
         head = { ...head, leftovers: current === undefined ? [] : [seq] };
       }
     } finally {

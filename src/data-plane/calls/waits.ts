@@ -1,8 +1,8 @@
 /**
  * Makes a request with `?wait` wait until its asynchronous call has ended, for statuses.ts (ADR 105). The
- * leader follows all records, so it sends a notice of the end to each data plane that has asked for one. A
- * notice only causes a read of the store. It may be lost, and there may be no leader, so the store is also
- * polled.
+ * leader reads every record that is written to the store of calls, so it can send a notice of a call's end to
+ * each data plane that has asked for one. A notice only causes a read of the store. The notice may be lost,
+ * and there may be no leader, so the store is also polled.
  */
 import type { StoredCall } from '../../calls/records.ts';
 import { isOpen, type CallId, type CallRef } from '../../core/model/call.ts';
@@ -81,10 +81,11 @@ export class Waits {
     for (;;) {
       const waitedMs = clock.now() - beganMs;
       const pollMs = Math.min(Math.max(waitedMs / 10, POLL_MS.least), POLL_MS.most);
-      // The leader may receive a record before the server that responds to reads has applied it. So after a
-      // notice, the pauses double from a millisecond.
+      // The leader may receive a record before the store's server that responds to reads has applied it, so
+      // the read after a notice may still miss the end. The pauses after a notice therefore start at a
+      // millisecond, and double.
       const sinceNoticeMs = Math.max(1, clock.now() - waiter.noticeMs);
-      // The request is repeated, because a message may be lost, and a new leader knows no earlier one.
+      // The request for a notice is repeated, because it may be lost, and a new leader does not know it.
       if (sinceNoticeMs >= pollMs) this.#askForNotice(open);
       if (!this.#isStopping && !waiter.isWoken)
         await this.#pause(waiter, Math.min(pollMs, sinceNoticeMs, waitMs - waitedMs));

@@ -14,12 +14,13 @@ import { GZIP_HEADER, gzipEnd, storedBlocks } from './gzip-format.ts';
 import { MIN_BODY_BYTES } from './rules.ts';
 
 /**
- * The source pauses when this much is unread before `start`, while the body may still turn out to be whole.
+ * Before `start`, the source (the function's body) pauses when this much is unread. Up to this size, the body
+ * may still turn out to be whole.
  */
 const WHOLE_BYTES = 65_536;
 /**
- * The source pauses at this size after `start`. A smaller piece comes from a live stream, and is sent
- * uncompressed rather than queue for the deflater.
+ * After `start`, the source pauses when this much is unread. A smaller piece comes from a live stream. If the
+ * deflater (the port that compresses) has a queue, such a piece is sent uncompressed instead of waiting.
  */
 const FULL_PIECE_BYTES = 32_768;
 
@@ -32,6 +33,10 @@ export class GzipBody implements ByteSource, ByteSink {
   #unreadBytes = 0;
   #offset = 0;
   #crc32 = 0;
+  /**
+   * The state is `blocked` before `start` and while the caller takes no more bytes, and `ready` when the next
+   * piece may be sent.
+   */
   #state: 'blocked' | 'ready' | 'deflating' | 'over' = 'blocked';
   #isSourcePaused = false;
   #hasEnded = false;

@@ -1,7 +1,7 @@
 /**
- * The parts of a gzip stream (RFC 1952) around its compressed blocks. The deflater returns only those blocks,
- * so compression.ts and gzip-body.ts add the header and the end. That lets one stream mix compressed and
- * uncompressed blocks.
+ * The parts of a gzip stream (RFC 1952) around its compressed blocks. The deflater, the port that compresses,
+ * returns only those blocks, so compression.ts and gzip-body.ts add the header and the end. That lets one
+ * stream mix compressed and uncompressed blocks.
  */
 
 /**

@@ -25,11 +25,12 @@ const BINDS_BYTES: ReadonlySet<string> = new Set([
   'repr-digest',
   'signature',
 ]);
+/** The statuses whose responses have no body, or only a range of one. */
 const UNCHANGED_STATUSES: ReadonlySet<number> = new Set([101, 204, 205, 206]);
 
 /**
- * Whether some callers get this response compressed. For a 304, the question is whether they may have got
- * their stored response compressed.
+ * Whether this response is compressed for callers that accept gzip. A 304 has no body, so for it the question
+ * is whether the response in the caller's cache may have been compressed.
  */
 export function isCompressible(status: number, headers: HeaderList): boolean {
   if (status !== 304 && Number(headerOf(headers, 'content-length')) < MIN_BODY_BYTES) return false;
@@ -97,6 +98,9 @@ function mayLeakSecret(headers: HeaderList): boolean {
   return site === undefined ? namesOwnHost(headers) === false : site === 'cross-site';
 }
 
+/**
+ * Adds `Accept-Encoding` to `Vary`, so that caches store the compressed and the plain response separately.
+ */
 export function withVary(headers: HeaderList): HeaderList {
   const vary = valuesOf(headers, 'vary');
   if (vary === undefined) return [...headers, ['vary', 'Accept-Encoding']];
@@ -104,15 +108,21 @@ export function withVary(headers: HeaderList): HeaderList {
   return [...headers.filter(([name]) => name !== 'vary'), ['vary', `${vary}, Accept-Encoding`]];
 }
 
+/**
+ * Returns the headers of the compressed response. The length and the offer of ranges apply only to the plain
+ * body.
+ */
 export function gzipHeaders(headers: HeaderList): HeaderList {
   const others = headers.filter(([name]) => name !== 'content-length' && name !== 'accept-ranges');
   return [...withCompressedTag(others), ['content-encoding', 'gzip']];
 }
 
 /**
- * Returns the headers of a 304, with the compressed response's tag if the caller has sent that. A cache finds
- * the response that a 304 renews by its tag (RFC 9111, section 4.3.4). It then replaces the stored headers
- * with those of the 304, so a 304 without `Vary` gets none.
+ * Returns the headers of a 304. A compressed response has its own ETag, and a cache finds the response that a
+ * 304 renews by its ETag (RFC 9111, section 4.3.4). So the 304 gets the compressed response's ETag if the
+ * caller has sent that one.
+ *
+ * A 304 without `Vary` gets none, because the cache would replace the stored `Vary` with the new value.
  */
 export function notModifiedHeaders(request: HeaderList, given: HeaderList): HeaderList {
   const headers = headerOf(given, 'vary') === undefined ? given : withVary(given);

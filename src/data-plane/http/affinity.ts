@@ -27,16 +27,18 @@ const PREFIX = /^baton\.(\d{1,15})\.([0-9a-z]{1,16})\./;
 
 export interface Affinity {
   /**
-   * The name of the cookie. Without this and `header`, the request was forwarded, and the first data plane
-   * passes the token to the caller.
+   * The name of the cookie. If neither this nor `header` is set, another data plane has forwarded the
+   * request, and that one passes the token to the caller.
    */
   readonly cookieName: string | undefined;
+  /** The name of the function's `affinityHeader`, if it uses that instead of the cookie. */
   readonly header?: string;
   /** The revision's number, or 0 if the caller has sent none. */
   readonly revision: number;
   readonly token: string;
 }
 
+/** Reads a caller's affinity from its request. Returns undefined if the function does not use affinity. */
 export function affinityOf(
   headers: HeaderList,
   address: FunctionName,
@@ -54,7 +56,10 @@ export function removeAffinityPrefix(headers: [string, string][], header: string
   for (const field of headers) if (field[0] === header) field[1] = field[1].replace(PREFIX, '');
 }
 
-/** Reads the cookie. Each address has its own, because functions that are called by path share a host. */
+/**
+ * Reads the cookie. Its name includes the name that was called, because functions that are called by path
+ * share a host, and so their cookies.
+ */
 function affinityOfCookie(headers: HeaderList, address: FunctionName): Affinity {
   const cookieName = `baton-affinity-${address}`;
   const [, revision = '0', token = NO_TOKEN] = VALUE.exec(cookieOf(headers, cookieName)) ?? [];
@@ -70,7 +75,8 @@ export function affinityOfHop(headers: HeaderList): Affinity | undefined {
 /**
  * Adds the prefix to the function's header in a response, or sets the cookie unless the caller has it
  * already.
- * @param served has no `token` if the owner has served the request; the owner's header then has it
+ * @param served has no `token` if the request was forwarded to the data plane that owns the revision. The
+ * token is then in that one's `AFFINITY_HEADER`.
  */
 export function addAffinity(
   headers: [string, string][],

@@ -262,6 +262,7 @@ const answer = (status: number, grpcStatus: number, message: string, retryAfterS
   retryAfterSeconds,
 });
 
+/** The HTTP status, the gRPC status, the default message and the `Retry-After` of each error. */
 export const ANSWERS: Readonly<Record<ErrorReason, Answer>> = {
   'unknown-function': answer(404, UNIMPLEMENTED, 'function not found'),
   'no-route': answer(
@@ -335,7 +336,8 @@ export function respondError(
   extra: HeaderList = [],
 ): void {
   const { status, grpcStatus, retryAfterSeconds } = ANSWERS[reason];
-  // Only another data plane receives `not-owner`, so that error keeps its HTTP form.
+  // Only a data plane that has forwarded the request receives `not-owner`, so that error keeps its HTTP form
+  // even for a gRPC call.
   const isGrpc = request.isGrpc === true && reason !== 'not-owner';
   const headers: HeaderList[number][] = [
     ['content-type', isGrpc ? 'application/grpc' : 'application/json'],

@@ -53,8 +53,8 @@ export function namesOwnHost(headers: HeaderList): boolean | undefined {
 }
 
 /**
- * Returns the path in `Referer`. Returns undefined if there is none, or if it is that of code, such as a
- * script or style sheet that loads further files.
+ * Returns the path of the page in `Referer`. Returns undefined if there is no `Referer`, or if it names no
+ * page but a script or style sheet that loads further files.
  */
 export function referringPageOf(headers: HeaderList): string | undefined {
   const path = /^https?:\/\/[^/]+(\/[^?]*)/.exec(headerOf(headers, 'referer') ?? '')?.[1];
@@ -76,9 +76,9 @@ export function isPage(status: number, response: HeaderList): boolean {
 }
 
 /**
- * Classifies a request for a file of a build. A `hashed` file has a name that belongs to one build, and
- * `code` is any other script, style sheet or WebAssembly module. Returns undefined for other requests, and
- * for those that cannot be sent twice.
+ * Classifies a request for a file of a web application's build. A `hashed` file has a hash in its name, so
+ * the name belongs to one build. `code` is any other script, style sheet or WebAssembly module. Returns
+ * undefined for other requests, and for those that cannot be sent again to another revision.
  */
 export function buildFileOf(request: RequestHead, target: string): 'hashed' | 'code' | undefined {
   if (request.method !== 'GET' || request.body !== undefined || request.upgrade !== undefined)

@@ -5,7 +5,10 @@
  */
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
 
-/** Returns a body that writes the bytes as one chunk, and ends when its sink takes more. */
+/**
+ * Returns a body that writes the bytes as one chunk. If its reader asks for a pause, the end follows at
+ * `resume`.
+ */
 export function sourceOf(bytes: Uint8Array): ByteSource {
   let paused: ByteSink | undefined;
   let isCancelled = false;

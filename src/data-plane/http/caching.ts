@@ -31,7 +31,8 @@ export function mayBeShared(status: number, response: HeaderList): boolean {
   const expires = headerOf(response, 'expires');
   // A value that is no date, such as 0, means that it has expired (RFC 9111, section 5.3).
   if (expires !== undefined) return expires.endsWith('GMT');
-  // A 304 counts as shared, because many applications omit the rule of the stored response from it.
+  // A 304 counts as shared, because many applications do not repeat the stored response's `Cache-Control` in
+  // it.
   return status === 304 || directives.some((directive) => directive.toLowerCase() === 'public');
 }
 

@@ -7,6 +7,7 @@ import { clientBehindProxies } from '../../core/access/client-address.ts';
 import type { HeaderList, InboundRequest } from '../../ports/http-front.ts';
 import { headerOf, valuesOf, type Caller } from './headers.ts';
 
+/** Matches `function/NAME` in a path that starts with `/function/` or `/async-function/`. */
 const FUNCTION_PATH = /(?<=^\/(?:async-)?)function\/[^/?]+/;
 const HOST = /^(?:[A-Za-z0-9_.~-]+|\[[0-9A-Fa-f:.]+\])(?::\d{1,5})?$/;
 const SCHEME = /^(?:http|ws)s?$/i;
@@ -19,6 +20,7 @@ type Arrived = Pick<InboundRequest, 'headers' | 'target' | 'remoteAddress' | 'is
 
 /**
  * Returns the caller as the function is to see it. The headers of a trusted proxy override the connection.
+ * The other parameters are those of {@link callerOf}.
  */
 export function callerToTell(
   request: Arrived,
@@ -39,7 +41,9 @@ export function callerToTell(
 /**
  * Returns the caller as the connection and `Host` show it.
  * @param target the path and query that the function gets
- * @param stripped the prefix that a host route removed, or undefined if no host route matched
+ * @param functionName stands in for a missing `Host`
+ * @param stripped the path prefix that was removed by a host route, a rule that maps a host and path to a
+ * function. It is undefined if no such route matched.
  */
 export function callerOf(request: Arrived, target: string, functionName: string, stripped?: string): Caller {
   const { headers, remoteAddress } = request;

@@ -10,6 +10,7 @@ const SUFFIX = '-baton-gzip"';
 /** The request headers that contain tags. `If` is WebDAV's (RFC 4918, section 10.4). */
 const CONDITIONS: ReadonlySet<string> = new Set(['if-none-match', 'if-match', 'if']);
 
+/** Returns the ETag for the compressed form of a response. A weak tag (`W/"…"`) stays as it is. */
 export function compressedTag(tag: string): string {
   return /^".*"$/.test(tag) ? tag.slice(0, -1) + SUFFIX : tag;
 }

@@ -35,8 +35,8 @@ const STYLE =
 const encoder = new TextEncoder();
 
 /**
- * Whether the request is a browser's navigation. An attempt of an asynchronous call is not: it has the
- * headers of its submitter, but its response is stored.
+ * Whether the request is a browser's navigation. An asynchronous call that runs from the queue has the
+ * headers of the browser that submitted it. It does not count, because its response is stored and not shown.
  */
 export function wantsPage(request: HeaderList): boolean {
   return (

@@ -10,8 +10,9 @@ import { FILE_TIMES_END_MS, FIXED_FILE_TIME_MS } from '../../lib/file-times.ts';
 import type { ByteSink } from '../../ports/byte-stream.ts';
 
 /**
- * The times that do not depend on a file's content. Builders of reproducible images also give all files one
- * time: Nix and Jib the first second, and buildpacks that of 1980.
+ * The times that do not depend on a file's content. Besides baton's own fixed time, these are the times that
+ * builders of reproducible images give to all files: Nix and Jib use the first second of 1970, and buildpacks
+ * the first second of 1980.
  */
 const FIXED_TIMES_MS: ReadonlySet<number> = new Set([
   0,
@@ -24,7 +25,8 @@ const FIXED_TIMES_MS: ReadonlySet<number> = new Set([
 export const DISCARD: ByteSink = { write: () => true, end: () => undefined, fail: () => undefined };
 
 /**
- * Whether a header's value is an artificial time. That counts only in a GET or HEAD, and in their responses.
+ * Whether a date in a header is an artificial time. The result is false unless the request's method is GET or
+ * HEAD.
  */
 export function isArtificialDate(method: string, date: string | undefined): date is string {
   if (date === undefined || (method !== 'GET' && method !== 'HEAD')) return false;

@@ -52,21 +52,26 @@ const OTHER_SCHEMES: ReadonlySet<string> = new Set([
 ]);
 const SECURE = /\b(?:on|ssl|https|wss)\b/i;
 
+/** The prefix of baton's own headers. */
 export const INTERNAL = 'x-baton-';
 /** The header that marks an attempt of an asynchronous call. No other request has it. */
 export const ATTEMPT_HEADER = 'x-baton-attempt';
 /**
- * The header with the time at which an asynchronous call was accepted. It is the same in all attempts, also
- * after the retry of a dead letter.
+ * The header with the time at which an asynchronous call was accepted. It is the same in all attempts, even
+ * if a call that had failed for good is retried.
  */
 export const RECEIVED_HEADER = 'x-baton-received-at';
 /** The header with the caller's identity, as gate.ts has admitted it. */
 export const CALLER_HEADER = 'x-baton-caller';
-/** The leader sets these headers in the calls of triggers (control-plane/triggers/requests.ts). */
+/**
+ * Matches the headers that the leader sets when a trigger, such as a schedule, calls a function
+ * (control-plane/triggers/requests.ts).
+ */
 const TRIGGER_HEADER = /^x-baton-(?:trigger|tick|cron|source|stream|subject|sequence)$/;
 
 /**
- * Returns the names that `Connection` lists, in lower case, or undefined if there are only the usual ones.
+ * Returns the names that `Connection` lists, in lower case, or undefined if it has only `close` or
+ * `keep-alive`.
  */
 function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
   let named: Set<string> | undefined;
@@ -86,7 +91,9 @@ function connectionNamed(headers: HeaderList): ReadonlySet<string> | undefined {
 export interface Caller {
   /** The addresses that the request came from, separated by commas. */
   readonly client: string;
-  /** The last of those addresses that is no trusted proxy. It is set only behind one. */
+  /**
+   * The last address in `client` that is not a trusted proxy. It is set only if the request came through one.
+   */
   readonly realIp?: string;
   /** The authority that the caller used, with the port. Functions build their own URLs from it. */
   readonly host: string;
@@ -96,7 +103,7 @@ export interface Caller {
   readonly prefix: string;
 }
 
-/** Converts a caller's headers for a sandbox, or for the data plane that owns the revision. */
+/** Converts a caller's headers for a sandbox, or for another data plane to which the request is forwarded. */
 export function requestHeaders(
   { method, headers }: RequestHead,
   caller: Caller,
@@ -123,8 +130,9 @@ export function requestHeaders(
 }
 
 /**
- * Evaluates the `If-Modified-Since` that {@link requestHeaders} has withheld (see file-times.ts).
- * `If-None-Match` outranks it (RFC 9110, section 13.1.3).
+ * Whether the response can be replaced by a 304. Packaged files have artificial times without an order
+ * (file-times.ts), so {@link requestHeaders} withholds an `If-Modified-Since` with such a time from the
+ * sandbox, and it is evaluated here. `If-None-Match` outranks it (RFC 9110, section 13.1.3).
  */
 export function isUnchangedFile(
   { method, headers }: RequestHead,
@@ -170,8 +178,9 @@ function isOurs(given: string, value: string, { proto }: Caller): boolean {
 }
 
 /**
- * Converts the headers of a forwarded or stored request for the sandbox. Those that the first data plane has
- * set about the caller stay.
+ * Converts the headers of a request that another data plane has forwarded, or that was stored as an
+ * asynchronous call. The data plane that first received the request has set the headers about the caller, so
+ * those stay.
  */
 export function requestHeadersFromPeer(headers: HeaderList): [string, string][] {
   const out: [string, string][] = [];
@@ -225,6 +234,7 @@ export function callerCallId(headers: HeaderList): string | undefined {
   return given !== undefined && isCallId(given) ? given : undefined;
 }
 
+/** Whether a comma-separated header value contains `wanted`, which must be in lower case. */
 export function hasToken(value: string, wanted: string): boolean {
   return value.split(',').some((part) => part.split(';')[0]?.trim().toLowerCase() === wanted);
 }

@@ -11,6 +11,10 @@ import { revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { HeaderList } from '../../ports/http-front.ts';
 import { headerOf } from './headers.ts';
 
+/**
+ * A position in the leader's stream of endpoint changes: the leader's fence, and the number of a change
+ * message.
+ */
 export interface TablePosition {
   readonly fence: Fence;
   readonly seq: number;
@@ -20,7 +24,7 @@ export interface Hop {
   readonly revision: RevisionId;
   /** How long the request may still wait. */
   readonly queueMs: number;
-  /** The last endpoint batch that the sender has applied. */
+  /** The position up to which the sender has applied the leader's changes of endpoints. */
   readonly position: TablePosition;
   /** Whether the caller has named no revision, so that the owner may choose another one. */
   readonly followsRoutes?: boolean;
@@ -43,8 +47,9 @@ export function hopHeaders(hop: Hop, token: string): [string, string][] {
 }
 
 /**
- * Whether the sender's version can enforce the function's settings. That is the task of the data plane where
- * a request arrives. One of the last release, with an outdated table, has not done it.
+ * Whether the sender's version can enforce the function's settings. They are enforced by the data plane where
+ * a request first arrives, which is the sender. A sender of the previous release may not know a newer
+ * setting, and has then not enforced it.
  */
 export function senderKnows(headers: HeaderList, settings: FunctionSettings | undefined): boolean {
   return settings === undefined || Number(headerOf(headers, SETTINGS) ?? 0) >= versionOfSettings(settings);
@@ -55,7 +60,8 @@ export function hasPeerToken(headers: HeaderList, token: string): boolean {
 }
 
 /**
- * Whether this is a forwarded request. Its path then belongs to the function, and not to the peer listener.
+ * Whether this is a forwarded request. Its path then belongs to the function, and is not one of the paths
+ * that the listener for other data planes serves itself.
  */
 export function isHop(headers: HeaderList): boolean {
   return headerOf(headers, HOP) !== undefined;

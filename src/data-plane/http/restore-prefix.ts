@@ -12,7 +12,8 @@ export interface Mount {
   /** The path and query that the function received. */
   readonly target: string;
   /**
-   * Whether this path of a response is one of the function's own, and not that of a neighbour on the host.
+   * Whether a path in a redirect or cookie is one of the function's own, and not that of another function on
+   * the same host.
    */
   readonly isOwn: (path: string) => boolean;
 }
@@ -20,8 +21,8 @@ export interface Mount {
 const URL_PARTS = /^((?:https?:)?\/\/([^/?#]*))?(\/(?![/\\])[^?#]*)(.*)$/is;
 const REFRESH = /^(\s*[\d.]+\s*[;,]\s*(?:url\s*=\s*)?['"]?)(.*)$/is;
 /**
- * Matches a cookie's path other than `/`. Browsers send a cookie with that path to the function anyway, and
- * `__Host-` cookies need it.
+ * Matches the `Path` of a cookie, unless it is `/`. That path stays, because browsers send such a cookie to
+ * the function anyway, and `__Host-` cookies require it.
  */
 const COOKIE_PATH = /(;\s*path\s*=\s*)(\/[^;\s]+)/i;
 

@@ -29,16 +29,18 @@ const SLICE_MS = 2;
 const SLICE_PAUSE_MS = 4;
 
 /**
- * The progress of the first pull, which decides readiness. It is `unknown` before the first beacon. Until it
- * is `done`, it is `missing` if the data plane has started without certificates, and `outdated` if with those
- * of its file.
+ * The progress of the first pull, which decides whether the data plane is ready:
+ * - `unknown`: no beacon has arrived yet.
+ * - `missing`: a pull is needed, and the data plane has no certificates.
+ * - `outdated`: a pull is needed, and the data plane has the certificates of its file.
+ * - `done`: the copy has matched the leader's at least once.
  */
 export type FirstPull = 'unknown' | 'missing' | 'outdated' | 'done';
 
 export class CertificateCopy {
   /**
-   * This stays `done`, because a later certificate must not take all data planes out of their balancer at
-   * once.
+   * Once this is `done`, it stays so. Otherwise each new certificate would make all data planes unready at
+   * once, and their load balancer would drop them.
    */
   firstPull: FirstPull = 'unknown';
   /** The thumbprint of the ACME account, for responses to challenges. It is empty without an account. */
@@ -100,7 +102,10 @@ export class CertificateCopy {
     await this.#pulling;
   }
 
-  /** Asks for pages until one has no changes. The leader takes that last request as the confirmation. */
+  /**
+   * Asks for pages of changes until one is empty. Each request lists the installed certificates, so the last
+   * one confirms to the leader that this data plane has them all.
+   */
   async #pull(): Promise<void> {
     const { certificates, opener } = this.#front;
     const timeoutMs = this.#wasLate ? LATE_REPLY_MS : this.#link.timeoutMs;

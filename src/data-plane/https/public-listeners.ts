@@ -1,7 +1,8 @@
 /**
  * The listeners for browsers, usually on ports 443 and 80, which listeners.ts opens and closes. They respond
- * to ACME challenges, redirect plain HTTP to HTTPS, and pass all other requests on to the reception. A port
- * that is taken does not stop the data plane: it is reported as a fault, and tried again.
+ * to ACME challenges, by which a certificate authority checks control of a domain. They redirect plain HTTP
+ * to HTTPS, and pass all other requests on to be served like any caller's. A port that is taken does not stop
+ * the data plane: it is reported as a fault, and tried again.
  */
 import type { Fault } from '../../core/model/messages/condition.ts';
 import type { PublicPorts } from '../../core/model/cluster/https.ts';
@@ -117,8 +118,8 @@ export class PublicListeners {
   }
 
   /**
-   * Handles a request to either port. Challenges are served over HTTPS too, because authorities follow a
-   * proxy's redirect.
+   * Handles a request to either port. Challenges are served over HTTPS too, because a proxy in front may
+   * redirect them there, and certificate authorities follow that redirect.
    */
   #receive(request: InboundRequest): void {
     const { serve, isTrustedProxy } = this.#options;

@@ -45,6 +45,7 @@ export class AbandonedRequests {
     this.throttles = new Throttles(clock, checks);
   }
 
+  /** Starts to watch a request whose caller has left, and lets the sandbox see that. */
   add(sent: SentRequest, exchange: Exchange, timeoutMs: number): void {
     const { endpoint } = sent;
     let watch = this.#watches.get(endpoint);
@@ -61,9 +62,10 @@ export class AbandonedRequests {
   }
 
   /**
-   * Removes a request whose exchange has ended.
-   * @param finished is false if no reaction can be seen, as after an incomplete upload or a gRPC call. The
-   * sandbox's last request then stays on the list, for AB1.
+   * Removes a request whose exchange with the sandbox has ended.
+   * @param finished is false if the sandbox's reaction to the caller's leaving cannot be seen, as after an
+   * incomplete upload or a gRPC call. If this is the sandbox's only abandoned request, it then stays on the
+   * list, so that a sandbox that hangs is still checked (AB1).
    */
   ended(sent: SentRequest, finished: boolean): void {
     const watch = this.#watches.get(sent.endpoint);
@@ -93,6 +95,7 @@ export class AbandonedRequests {
     const oldestMs = Math.min(...Array.from(requests.keys(), ({ sentMs }) => sentMs));
     const sinceMs = Math.max(oldestMs, endpoint.activeMs);
     if (sinceMs > overdueMs) return this.#wakeAfter(watch, sinceMs);
+    // If a check has begun, it calls back for another review.
     if (this.#checks.inactive(endpoint, sinceMs, timeoutMs, () => this.#review(watch))) return;
     this.#release(watch, overdueMs);
     this.#review(watch);

@@ -76,7 +76,8 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
   }
 
   /**
-   * Frees the attempt's slot, and returns its ticket (the request's place in the dispatcher) to the queue.
+   * Frees the attempt's slot (its place among a sandbox's requests in flight), and returns its ticket (the
+   * request's place in the dispatcher) to the queue.
    */
   requeue(): void {
     const { dispatcher, clock } = this.invocation.context;
@@ -90,13 +91,16 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
   }
 
   /**
-   * Closes the attempt's connection at once. Unlike a cut of the response's body, this costs other requests
-   * nothing in advance.
+   * Closes the attempt's connection at once, so that the exchange ends with an error.
+   *
+   * The alternative is to wrap the response's body so that it can be cut later. That has a cost for requests
+   * that are never cut, and this method has none.
    */
   breakOff(why: string): void {
     this.exchange?.breakOff?.(new Error(why));
   }
 
+  /** Passes the response that has arrived on to the caller. */
   respond(): void {
     const response = this.#response;
     this.#response = undefined;
@@ -104,8 +108,8 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
   }
 
   /**
-   * Makes this attempt's failure that of the request. It calls back, with a message if it has one, when the
-   * caller may get the error.
+   * Makes this attempt's failure that of the request. It calls `onMessage`, with an error message if it has
+   * one, when the caller may get the error.
    */
   explain(onMessage: (message?: string) => void): void {
     this.invocation.options.observed.decidedBy(this.#send, this.failure);
@@ -116,6 +120,10 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     this.invocation.reply.inform(status, headers, this.#send.sandbox === undefined);
   }
 
+  /**
+   * Handles a verdict on the peer. A request of which nothing was sent is recalled from a peer that is not
+   * sound (WE2), and a request that has waited for a probe is sent to one that is (WE1).
+   */
   onVerdict(peer: Peer): void {
     if (!this.awaitsResponse) return;
     const { verdict } = peer;
@@ -128,8 +136,8 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
   }
 
   /**
-   * Whether the request was sent before `atMs` and still depends on the peer. It may not with a slow caller,
-   * which can still be reading a complete response from the socket's buffer.
+   * Whether the request was sent before `atMs` and still depends on the peer. A request with a slow caller
+   * does not count, because its complete response may already be in the socket's buffer.
    */
   waitsSince(atMs: number): boolean {
     return this.#transmittedMs < atMs && !this.#hasSlowCaller && this.exchange?.isUnsent?.() !== true;
@@ -139,6 +147,10 @@ export abstract class Attempt implements UpstreamHandlers, Watched {
     this.exchange?.breakOff?.(errorOf(peer, why));
   }
 
+  /**
+   * Notes that bytes have arrived from the peer. With `mayBeOld`, they may have waited in a buffer for a slow
+   * caller, and so do not show that the peer is alive.
+   */
   onActivity(mayBeOld = false): void {
     this.#hasSlowCaller = mayBeOld;
     if (!mayBeOld && this.#peer !== undefined) this.invocation.context.peers.heard(this.#peer);

@@ -32,16 +32,19 @@ export interface InvocationContext extends RequestObserver, ReplyContext {
   readonly meter: RequestMeter;
   readonly onColdStart: (revision: RevisionId, nowMs: number) => void;
   readonly startDelays: StartDelays;
-  /** Explains a wait for a quota or a volume. Returns undefined if there was none. */
+  /**
+   * Explains why a request that arrived at this time has waited, if a quota or a volume of its function was
+   * the cause. Returns undefined otherwise.
+   */
   readonly causeOfWait: (name: string, arrivedMs: number) => string | undefined;
   /** Whether this data plane has lost contact with the leader. */
   readonly isCutOff: () => boolean;
   readonly forwardedCalls: ForwardedCalls;
   readonly peerToken: string;
   readonly peerScheme: string;
-  /** Returns the last endpoint batch that this data plane has applied. */
+  /** Returns the position up to which this data plane has applied the leader's changes of endpoints. */
   readonly position: () => TablePosition;
-  /** Carries out the dispatcher's effects. */
+  /** Carries out the effects of the dispatcher, which queues requests and chooses their sandboxes. */
   readonly run: () => void;
   readonly onRefused: (endpoint: EndpointState) => void;
   readonly onQuarantined: () => void;
@@ -60,17 +63,24 @@ export interface OpenRequest {
   readonly body: OnceBody | undefined;
   readonly reply: Reply;
   /**
-   * Whether it belongs to an asynchronous call. The queue of calls repeats those, so its method counts as
-   * `other`.
+   * Whether the request belongs to an asynchronous call. The queue of calls retries those itself, so `method`
+   * is then `other`, like that of a request that is not safe to send again.
    */
   readonly isBackground: boolean;
   readonly method: MethodKind;
   /** How the caller has gone, or undefined if it is still there. */
   readonly howGone: Gone | undefined;
-  /** The ticket has left the queue, with a slot at a sandbox or for the data plane that owns the revision. */
+  /**
+   * The ticket has left the queue. It has room at a sandbox, or with `owner`, it is to be forwarded to the
+   * data plane that owns the revision and alone sends requests to its sandboxes.
+   */
   grant(ticket: Ticket<OpenRequest>, owner?: RevisionOwner): void;
   reject(ticket: Ticket<OpenRequest>, reason: RejectReason): void;
-  /** Ends the ticket's exchange with an error, because callers wait for its sandbox's room. */
+  /**
+   * Ends the ticket's exchange with an error, because other callers wait for the room that its sandbox takes
+   * up.
+   */
   breakOff(ticket: Ticket<OpenRequest>): void;
+  /** Passes an event of an attempt to the request's state machine. */
   step(event: AttemptEvent): void;
 }

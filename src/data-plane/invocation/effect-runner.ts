@@ -73,6 +73,7 @@ export class EffectRunner {
     });
   }
 
+  /** Sets the timer for the dispatcher's next deadline, unless it is already set for an earlier time. */
   #arm(): void {
     const next = this.#dispatcher.nextWakeMs() ?? Number.POSITIVE_INFINITY;
     if (next >= this.#wakeMs || this.#stopped) return;

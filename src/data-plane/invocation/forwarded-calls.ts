@@ -1,7 +1,8 @@
 /**
- * Counts the running asynchronous calls that other data planes have forwarded to this one, because it owns
- * their revision. sandbox-attempt.ts adds and removes them. A stop of this data plane waits for them, as for
- * its own calls.
+ * Counts the running asynchronous calls that other data planes have forwarded to this one. They do so for a
+ * revision that this data plane owns, which means that it alone sends requests to the revision's sandboxes.
+ * sandbox-attempt.ts adds and removes the calls. A stop of this data plane waits for them, as for its own
+ * calls.
  */
 export class ForwardedCalls {
   /**

@@ -11,8 +11,8 @@ export class InterruptibleBody implements ByteSource, ByteSink {
   readonly #source: ByteSource;
   #sink: ByteSink | undefined = undefined;
   /**
-   * An interruption that came before the body was started, as that of a pipelined response can. It runs at
-   * the start.
+   * An interruption that came before the reader started the body. That can happen to a pipelined response,
+   * which waits for earlier ones on its connection. The interruption is carried out in `start`.
    */
   #onStart: (() => void) | undefined = undefined;
 

@@ -1,8 +1,11 @@
 /**
- * Describes a request that has been routed to a revision, as the input of an `Invocation`. The receptions
- * (reception.ts, peer-reception.ts) and the runs of asynchronous calls fill it in. The two functions here
- * derive headers from it: those for the sandbox, and those that keep the caller with that sandbox or
- * revision.
+ * Describes a request that has been routed to a revision, as the input of an `Invocation`, which takes the
+ * request from its queue to its response. reception.ts, peer-reception.ts and the runs of asynchronous calls
+ * fill it in. The two functions here derive headers from it: those for the sandbox, and those that keep the
+ * caller with that sandbox or revision.
+ *
+ * A peer is another data plane. A revision with a concurrency limit has an owner, the data plane to which its
+ * peers forward that revision's requests.
  */
 import type { CallerIdentity } from '../../core/model/functions/access.ts';
 import type { RoutedRevision } from '../../core/model/function.ts';
@@ -19,13 +22,19 @@ type ProxyCheck = (address: string) => boolean;
 
 export interface InvocationOptions {
   readonly request: InboundRequest;
-  /** The request's record. `request` is this object, or wraps it. */
+  /** The object that records the request for logs and metrics. `request` is this object, or wraps it. */
   readonly observed: ObservedRequest;
   readonly callId: string;
   readonly target: string;
-  /** The part of the path that a host route removed, or undefined if no host route matched. */
+  /**
+   * The path prefix that was removed by a host route, a rule that maps a host and path to a function. It is
+   * undefined if no such route matched.
+   */
   readonly prefix?: string | undefined;
-  /** The prefix to restore in the response (restore-prefix.ts). Without it, the response's paths stay. */
+  /**
+   * The prefix to put back into the response's redirects and cookie paths (restore-prefix.ts). Without it,
+   * they stay as they are.
+   */
   readonly mount?: Mount | undefined;
   /** The function's name. */
   readonly name: FunctionName;
@@ -35,13 +44,13 @@ export interface InvocationOptions {
   /** Whether another data plane has forwarded the request to this one, as the owner of its revision. */
   readonly viaPeer: boolean;
   /**
-   * Whether the request's address names no revision, so that an owner may pass it to the one that has the
-   * traffic.
+   * Whether the caller has named no revision, so that an owner may pass the request to whichever revision now
+   * has the function's traffic.
    */
   readonly followsRoutes?: boolean;
   /**
-   * Whether the request follows the routes, and a rollback has since left its revision without traffic and
-   * endpoints.
+   * Whether the caller has named no revision, and a rollback has since left the chosen one without traffic
+   * and endpoints.
    */
   readonly isRolledBack?: (() => boolean) | undefined;
   /**
@@ -56,13 +65,14 @@ export interface InvocationOptions {
   readonly caller?: CallerIdentity | undefined;
   readonly affinity: Affinity | undefined;
   /**
-   * Is called instead of a response if the request must be routed again: its revision was deleted or lost its
-   * traffic while the request was queued, or lacks a page's file.
+   * Is called instead of a response if the request must be routed again. That happens if its revision was
+   * deleted or lost its traffic while the request was queued, or lacks a file that a browser has asked for.
    */
   readonly onRerouted: () => void;
   /**
-   * Is set for a stored asynchronous call, whose headers are already converted, and is called before each
-   * send. If it returns true, the request keeps its slot and waits for `resume`.
+   * Is set for a stored asynchronous call, and is called before each send. If it returns true, the request
+   * keeps its place at the sandbox, and is not sent until `resume` is called. The headers of such a call are
+   * already converted.
    */
   readonly holds?: (resume: () => void) => boolean;
 }
@@ -91,7 +101,8 @@ export function headersToSend(
     sender === 'converted'
       ? requestHeadersFromPeer(request.headers)
       : requestHeaders(request, callerToTell(request, target, name, sender, prefix), callId);
-  // An asynchronous call has no affinity, but may have the header.
+  // An asynchronous call has no affinity, but may have the affinity header with baton's prefix, which the
+  // function must not see.
   const sessionHeader = affinity?.header ?? revision.routing.affinityHeader;
   if (sessionHeader !== undefined && !viaPeer) removeAffinityPrefix(headers, sessionHeader);
   if (caller !== undefined) headers.push([CALLER_HEADER, caller]);

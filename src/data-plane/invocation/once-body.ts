@@ -1,13 +1,16 @@
 /**
- * The body of a request in an `Invocation`. A body is streamed and not stored, so it records whether reading
- * has begun: after that, the request cannot be sent again. The exception is a small body that is forwarded to
- * the data plane that owns the revision (owner-attempt.ts). That one is copied, because the owner may reject
- * the request.
+ * The body of a request in an `Invocation`, which takes the request from its queue to its response. A body is
+ * streamed and not stored, so this class records whether reading has begun: after that, the request cannot be
+ * sent again.
+ *
+ * The exception is a small body that is forwarded to the revision's owner, the data plane that alone sends
+ * requests to its sandboxes (owner-attempt.ts). Such a body is copied, because the owner may reject the
+ * request.
  */
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
 import { sourceOf } from '../http/byte-source.ts';
 
-/** The largest body that is copied. A queued request buffers as much anyway. */
+/** The largest body that is copied. A request in the queue may already buffer this many bytes of its body. */
 const COPY_BYTES = 65_536;
 
 export class OnceBody implements ByteSource {

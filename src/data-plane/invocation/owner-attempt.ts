@@ -38,8 +38,8 @@ export class OwnerAttempt extends Attempt {
   }
 
   /**
-   * Treats the error `not-owner` as a failure, after which the request can be retried if its body can be read
-   * again.
+   * Treats the error `not-owner`, by which the other data plane denies that it owns the revision, as a failed
+   * attempt. The request can then be retried if its body can be read again.
    */
   protected override responded(response: Response): void {
     const error = headerOf(response.headers, 'x-baton-error');

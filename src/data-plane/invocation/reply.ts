@@ -1,7 +1,8 @@
 /**
- * The caller's side of an `Invocation` (invocation.ts). It sends the one response or error that the caller
- * gets, however many attempts there were. It converts the response's headers, and counts and times the
- * request. It can also end a streamed response early, when the dispatcher has to free its sandbox.
+ * The caller's side of an `Invocation` (invocation.ts), which takes a request from its queue to its response.
+ * It sends the one response or error that the caller gets, however many attempts there were. It converts the
+ * response's headers, and counts and times the request. It can also end a streamed response early, when the
+ * response's sandbox has to stop.
  */
 import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { Send } from '../../core/requests/ended-request.ts';
@@ -57,6 +58,7 @@ export class Reply {
     this.#isBackground = isBackground;
   }
 
+  /** Passes on an interim (1xx) response. `fromPeer` is true if it comes from another data plane. */
   inform(status: number, headers: HeaderList, fromPeer: boolean): void {
     const { request, callId } = this.#options;
     if (!this.#answered) request.inform?.(status, responseHeaders(headers, callId, fromPeer));
@@ -77,7 +79,8 @@ export class Reply {
     metrics.headSeconds.observe((now - send.sentMs) / 1_000);
     const answer = responseHeaders(headers, callId, fromPeer);
     if (mount !== undefined) restorePrefix(answer, mount);
-    // The owner has measured the requests that were forwarded to it.
+    // A request that was forwarded to another data plane has been timed there, and the response has that
+    // report.
     if (fromPeer) observed.takeReport(answer);
     else if (!this.#isBackground) this.#noteTimes(ticket, send, now, answer);
     addCacheRule(request.method, answer);
@@ -87,10 +90,11 @@ export class Reply {
     body.start(DISCARD);
   }
 
-  /** Ends a subscription in good order, so that its client reconnects. */
+  /** Ends a WebSocket or an event stream in good order, so that its client reconnects. */
   close(): void {
     const { request, observed } = this.#options;
-    // Only the listener knows where the frames of a WebSocket end.
+    // Only the HTTP server's side knows where the frames of a WebSocket end, so it has to close that
+    // connection.
     if (observed.status === 101) request.abort();
     else this.#stream?.interrupt();
   }

@@ -104,8 +104,8 @@ export class SandboxChecks {
 
   /**
    * Checks the sandbox after a request has timed out, unless it has responded to any other meanwhile.
-   * @param isGrpc such a call times out only if its sandbox does not even acknowledge a frame, which is a
-   * failed check already
+   * @param isGrpc whether the request was a gRPC call. Such a call times out only if its sandbox does not
+   * even acknowledge a frame, so the timeout itself counts as a failed check.
    */
   timedOut(sent: SentRequest, timeoutMs: number, isGrpc: boolean): void {
     const { health, clock } = this.#options;
@@ -127,8 +127,9 @@ export class SandboxChecks {
   }
 
   /**
-   * Waits until a server has room for a request again. This works for one that responds only when it has a
-   * free worker. `onEnd` gets false if it had none in time.
+   * Waits until a sandbox has room for a request again, by sending it a check. This works for a server that
+   * responds only when one of its own threads or processes is free. `onEnd` gets false if the check has
+   * failed or timed out.
    */
   awaitRoom({ endpoint }: EndpointState, timeoutMs: number, onEnd: (hasRoom: boolean) => void): void {
     this.#send(endpoint.address, timeoutMs, (failure) => onEnd(failure === undefined));
@@ -139,8 +140,9 @@ export class SandboxChecks {
   }
 
   /**
-   * Checks the sandbox, and sets its throttle (throttles.ts) by the result. The check needs a new connection,
-   * because an open one would pass those that wait to be accepted.
+   * Checks the sandbox, and sets its throttle (a temporary limit on its requests, see throttles.ts) by the
+   * result. The check uses a new connection. On an open one, it would overtake the connections that wait to
+   * be accepted.
    */
   throttle(endpoint: EndpointState, onEnd: () => void): void {
     const { health, clock, run } = this.#options;
@@ -164,7 +166,8 @@ export class SandboxChecks {
         this.#send(address, limits.sandboxCheckMs, (failure) => resolve(failure === 'refused'));
       });
     await holdsWithin(clock, isRefused, { everyMs: STOP_POLL_MS, timeoutMs: timeoutMs + WITHDRAWAL_MS });
-    // A program may close its listener and work on until it is killed, after a grace of `timeoutMs`.
+    // A program (a function that is its own server) may close its listener and work on until it is killed,
+    // after a grace period of `timeoutMs`.
     await sleep(clock, STOP_POLL_MS + (isProgram ? timeoutMs : 0));
   }
 

@@ -3,14 +3,16 @@
  * suspect.
  *
  * Without a concurrency limit, an overloaded sandbox queues requests itself, and works on them after their
- * callers have left. Retries then keep it overloaded. Such a sandbox gets fewer slots for a while, so that
- * the requests wait in the data plane (queue-order.ts). That needs three pieces of evidence:
+ * callers have left. Retries then keep it overloaded. Such a sandbox gets a throttle: a temporary limit on
+ * its requests in flight, so that the others wait in the data plane (queue-order.ts). That needs three pieces
+ * of evidence:
  *
  *   TH1  Callers keep leaving it (abandoned-requests.ts). A closed page, in contrast, cancels all its
  *        requests at once.
- *   TH2  Its revision computes, according to the leader's beacon. A server that waits for a backend does not.
- *   TH3  It is late with a check (sandbox-check.ts). A server that only keeps long polls open responds at
- *        once.
+ *   TH2  Its revision is busy on the CPU, according to the leader's beacon. A server that waits for a backend
+ *        is not.
+ *   TH3  It responds late to a check, a request of the data plane's own (sandbox-check.ts). A server that
+ *        only keeps long polls open responds at once.
  *
  * Each late check halves the number of requests that the sandbox gets at a time, and each prompt one doubles
  * it.

@@ -1,7 +1,8 @@
 /**
- * Decides when a restarted data plane's tables are current. After a start, they may be as old as their file.
- * They are confirmed once a leader that knows this incarnation (this run of the process, see incarnation.ts)
- * has sent them. From then on, the leader's changes wait for this data plane.
+ * Decides when a restarted data plane's tables, its copies of the functions (`specs`) and the endpoints, are
+ * current. After a start, they may be as old as their file. They are confirmed once a leader that knows this
+ * incarnation (this run of the process, see incarnation.ts) has sent them. From then on, the leader waits for
+ * this data plane to apply a change before it treats the change as done.
  *
  * parts.ts passes it the events of the tables, and releases the waiting requests (startup-gate.ts) on
  * confirmation.
@@ -11,7 +12,10 @@ import type { Clock, Logger, Timer } from '../../ports/system.ts';
 import type { Tables } from '../tables/tables.ts';
 import type { OwnIncarnation } from './incarnation.ts';
 
-/** This delay lets the report go out before the request, on the same connection. */
+/**
+ * The delay of the request for the functions. It lets the report that introduces this incarnation go out
+ * first, on the same connection.
+ */
 const ASK_AFTER_REPORT_MS = 1;
 
 interface ConfirmationOptions {
@@ -53,7 +57,7 @@ export class Confirmation {
     });
   }
 
-  /** Handles the incarnation of this id that the leader has named in a reply. */
+  /** Handles a reply in which the leader names the latest incarnation that it knows of this data plane. */
   onHeard(heard: Incarnation): void {
     const { logger } = this.#options;
     switch (this.#options.self.told(heard)) {

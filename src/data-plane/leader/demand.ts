@@ -59,21 +59,24 @@ export class DemandSender {
   }
 
   /**
-   * Sends the demand of all waiting revisions again, because a new leader does not know what its predecessor
-   * acknowledged.
+   * Sends the demand of all waiting revisions again, because a new leader does not know the demands that its
+   * predecessor acknowledged.
    */
   onLeader(waiting: Iterable<RevisionId>): void {
     for (const revision of [...this.#sent.keys(), ...waiting]) this.add(revision);
   }
 
   /**
-   * Sends a demand without loads. Its acknowledgement proves that the leader knows this data plane, which may
-   * then take TCP addresses from batches.
+   * Sends a demand without loads, only to get an acknowledgement, which proves that the leader knows this
+   * data plane. Until it has that proof, the data plane ignores new endpoints with TCP addresses in the
+   * leader's broadcasts. A leader reuses a sandbox's port without waiting for data planes that it does not
+   * know, so such an address could come to belong to another function.
    */
   introduce(onAcknowledged: (fence: Fence) => void): void {
     this.#options.link.ask('demand', this.#encode([]), decodeDemandAck).then(
       ({ fence }) => onAcknowledged(fence),
-      // The table pulls a snapshot when it needs the proof.
+      // A failure is ignored. If the proof is needed, the data plane pulls a snapshot of the endpoints
+      // instead.
       () => undefined,
     );
   }
@@ -114,7 +117,7 @@ export class DemandSender {
         for (const [revision, demand] of sent)
           if (this.#sent.get(revision) === demand) this.#sent.delete(revision);
       },
-      // The next repeat is already due.
+      // A failure is ignored, because the next repeat is already scheduled.
       () => undefined,
     );
   }

@@ -18,11 +18,12 @@ const AGAIN_MS = 1_000;
 const REST_MS = 250;
 const LARGE_REST_MS = 2_000;
 /**
- * The rest is postponed while more than this share of it, or this many endpoints, are confirmed between two
- * checks.
+ * "The rest" are the unconfirmed endpoints that the first message has left out. They are postponed while more
+ * than this share of them, or more than this many, are confirmed between two checks.
  */
 const CONFIRMED_SHARE = 1 / 4;
 const CONFIRMED_COUNT = 1_024;
+/** The time between two such checks. */
 const LOOK_MS = 500;
 /** Up to this many endpoints are sent in one step, because a list of worker names would be as long. */
 const SMALL = 16;
@@ -32,7 +33,10 @@ export class EndpointSyncer {
   readonly #table: () => EndpointReplica;
   readonly #small: number;
   readonly #large: number;
-  /** The number of rounds that remain. `#dueMs` is the time of the next one. */
+  /**
+   * The number of times that all unconfirmed endpoints are still to be sent. `#dueMs` is the time of the
+   * next.
+   */
   #left = 0;
   #dueMs = 0;
   /** The revisions whose endpoints were all sent. This is set only while the rest is postponed. */
@@ -76,6 +80,9 @@ export class EndpointSyncer {
     return undefined;
   }
 
+  /**
+   * Whether the workers still confirm endpoints so fast that the rest should wait. If so, this postpones it.
+   */
   #isShrinking(nowMs: number): boolean {
     if (this.#isFirst || this.#told === undefined) return false;
     const { unconfirmed } = this.#table();
@@ -104,7 +111,7 @@ export class EndpointSyncer {
       this.#early = [];
       return;
     }
-    // The rest is sent twice too.
+    // A round counts only if it has sent all endpoints, so that the rest is sent twice too.
     if (this.#told === undefined) this.#left--;
     const restMs = this.#seen > this.#large ? LARGE_REST_MS : REST_MS;
     this.#dueMs = nowMs + (this.#told === undefined ? AGAIN_MS : restMs);

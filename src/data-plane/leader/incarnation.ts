@@ -1,11 +1,13 @@
 /**
  * The incarnation of this data plane: the number that distinguishes this run of the process from earlier ones
- * under the same id. Reports and demands carry it, and the leader ignores those of an earlier incarnation.
+ * under the same id. The data plane's messages to the leader carry it, and the leader ignores those of an
+ * earlier incarnation.
  *
  * It is the wall clock at the start, and is not persisted. If the clock was set back between two starts, the
- * leader knows a later incarnation and would ignore this one. So the leader's pull replies contain the latest
- * incarnation that it knows (confirmation.ts passes it here). This process takes a later one if the leader
- * does not know it yet. After that, a later incarnation is another process with the same id.
+ * leader knows a later incarnation and would ignore this one. So the leader's replies with snapshots contain
+ * the latest incarnation that it knows, and confirmation.ts passes that here. If it is later than this
+ * process's own, the process adopts a still later one. But once the leader has accepted this process, a later
+ * incarnation means that another process uses the same id.
  */
 import type { DataPlaneId } from '../../lib/ids.ts';
 import { type Incarnation, orderIncarnation } from '../../core/model/fence.ts';

@@ -17,8 +17,8 @@ import type { LeadKind, Subjects } from '../../wire/subjects.ts';
 /** A leader counts as silent after this time, which is five beacon intervals. */
 const SILENCE_MS = 1_000;
 /**
- * How long a pull waits for an overdue reply. With the usual timeout alone, none would finish on a slow
- * machine.
+ * How long a request for a snapshot waits for an overdue reply. With the usual timeout alone, no such request
+ * would finish on a slow machine.
  */
 export const LATE_REPLY_MS = 10_000;
 
@@ -54,19 +54,22 @@ export class LeaderLink {
     return this.#announced && this.#bus.status().up;
   }
 
+  /** Whether a leader's message has arrived within `SILENCE_MS`. */
   get heardLately(): boolean {
     return this.#clock.now() - this.#heardMs < SILENCE_MS;
   }
 
   /**
-   * Whether no leader's message has come for a whole lease. Changes may then have been acknowledged without
-   * this data plane.
+   * Whether no leader's message has come for a whole lease. The leader may then have completed changes
+   * without waiting for this data plane.
    */
   get isLeaseOver(): boolean {
     return this.#clock.now() - this.#heardMs >= (this.leaseMs ?? SILENCE_MS);
   }
 
-  /** Whether a leader is running, but only one with a lower fence. */
+  /**
+   * Whether a leader is sending beacons, but this data plane rejects them because it has seen a higher fence.
+   */
   get rejectsLeader(): boolean {
     return this.#lowerBeacons.isLasting && this.#clock.now() - this.#lowerBeaconMs < SILENCE_MS;
   }

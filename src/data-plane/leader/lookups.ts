@@ -23,6 +23,7 @@ export type LookupAnswer = 'found' | 'unknown' | 'no-leader' | 'too-many';
 export interface LookupWaiter {
   readonly deadlineMs: number;
   readonly answer: (answer: LookupAnswer) => void;
+  /** Whether the request's caller has left. The creator of the waiter sets this. */
   gone: boolean;
 }
 

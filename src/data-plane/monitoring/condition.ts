@@ -1,7 +1,8 @@
 /**
- * Adds a data plane's own faults and its public ports to the facts that its process reports to the leader.
- * parts.ts names the sources of faults, such as failed connections to peers, JWT issuers that do not respond,
- * and ports that are taken. The list and its texts are cut to a bounded size.
+ * Adds a data plane's own faults and its ports for browsers to the facts that its process reports to the
+ * leader. A fault is a present problem that operators should see. parts.ts names the sources of faults, such
+ * as failed connections to workers and other data planes, JWT issuers that do not respond, and ports that are
+ * taken. The list and its texts are cut to a bounded size.
  */
 import type { Fault } from '../../core/model/messages/condition.ts';
 import type { PublicPorts } from '../../core/model/cluster/https.ts';

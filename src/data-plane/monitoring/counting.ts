@@ -49,7 +49,7 @@ const isRefusal = ({ kind, reason }: EndedRequest): boolean =>
 
 /**
  * Counts a request that was rejected before a revision was chosen. It counts for the oldest revision with
- * traffic, which during a canary is the baseline.
+ * traffic, so it is not charged to a canary: a new revision that is being tried with part of the traffic.
  */
 function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest): void {
   const { function: name, status, endMs } = ended;
@@ -62,10 +62,12 @@ function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest):
 }
 
 /**
- * Returns the revision for which a request counts as a 404, if several were asked for a page's file
- * (visit.ts). That is the first one, or a baseline would hide that its canary has lost files. Returns
- * undefined if the last response counts instead: it is a server error, or the first revision was only a wrong
- * guess.
+ * Returns the revision for which a request counts as a 404. While traffic is split, a browser's request for a
+ * file may be tried at several revisions (visit.ts). It then counts for the first that lacked the file.
+ * Otherwise the old revision's success would hide that a new one has lost files.
+ *
+ * Returns undefined if the last response counts instead: it is a server error, or the first revision was only
+ * a wrong guess.
  */
 function lackingRevision({ missedAt, isOfUnknownBuild }: EndedVisit, status: number): RevisionId | undefined {
   return status >= 500 || (isOfUnknownBuild && status < 400) ? undefined : missedAt[0];

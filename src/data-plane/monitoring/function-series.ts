@@ -41,7 +41,7 @@ const NO_LOAD: Load = { inFlight: 0, queued: 0 };
 
 export class FunctionSeries {
   readonly #sources: SeriesSources;
-  /** The highest index of a function at the last scrape. */
+  /** The position in Raft's log of the latest change to a function, as of the last scrape. */
   #specIndex = Number.POSITIVE_INFINITY;
 
   constructor(sources: SeriesSources) {
@@ -177,8 +177,8 @@ function rowsOf({ meter, specs, isPublic }: SeriesSources, loads: ReadonlyMap<Re
 const isInternal = (fn: RoutedFunction | undefined): boolean => fn?.settings?.access === 'internal';
 
 /**
- * Returns the 5xx series of revisions with traffic that have no other series. A series that appeared only
- * with its first error would hide that error from `increase()`.
+ * Returns the 5xx series of revisions that are routed to, but have no other series. Prometheus' `increase()`
+ * needs an earlier sample, so a series that appeared only with its first error would hide that error.
  */
 function errorsOfOthers({ meter, specs }: SeriesSources, functions: readonly RoutedFunction[]): Sample[] {
   const samples: Sample[] = [];

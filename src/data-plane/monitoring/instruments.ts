@@ -11,7 +11,10 @@ const BOUNDS_SECONDS = [0.5, ...LATENCY_BOUNDS_MS].map((ms) => ms / 1_000);
 export class Counter {
   readonly #counts: Map<string, number>;
 
-  /** @param labelValues are exported from the start, or `increase()` would miss their first counts */
+  /**
+   * @param labelValues are exported as 0 from the start. Prometheus' `increase()` would otherwise miss their
+   * first counts.
+   */
   constructor(labelValues: readonly string[] = []) {
     this.#counts = new Map(labelValues.map((value) => [value, 0]));
   }

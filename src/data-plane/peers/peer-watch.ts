@@ -21,7 +21,10 @@ import type { Suspicion } from '../../core/model/messages/data-plane-report.ts';
 import type { Clock, Logger, Timer } from '../../ports/system.ts';
 import type { ProbeResult, Upstream } from '../../ports/upstream.ts';
 
-/** A request that was begun this shortly before a peer's start may have reached the new process. */
+/**
+ * When a peer has restarted, the requests that were sent to its old process are ended. A request sent within
+ * this margin before the start is spared, because it may have reached the new process.
+ */
 const START_MARGIN_MS = 250;
 /** If more peers than this are unreachable, those without requests are probed less often. */
 const MAX_PROBED_AT_ONCE = 50;
@@ -73,8 +76,8 @@ export class PeerWatch {
     const nowMs = this.#clock.now();
     const peer = this.#options.peers.use(target, nowMs);
     this.#watch(peer).add(exchange);
-    // A request can get its slot just before the verdict, and then receives that verdict instead of being
-    // sent.
+    // The dispatcher may have chosen the peer just before a bad verdict. The request then receives that
+    // verdict instead of being sent.
     if (peer.verdict !== 'sound') this.#clock.soon(() => exchange.onVerdict(peer));
     else if (isSafe || peer.isFresh(nowMs) || peer.isUnknown) exchange.transmit();
     else if (!peer.isProbed) this.#probe(peer);
@@ -86,8 +89,8 @@ export class PeerWatch {
     const { verdict, isProbed } = peer;
     peer.heard(this.#clock.now(), sentMs);
     if (!isProbed) return;
-    // The open requests come before the dispatcher, which would give the peer's slots to the repeats of those
-    // same requests.
+    // The open requests are notified before the dispatcher. Otherwise the dispatcher would use the peer's
+    // free capacity for the repeats of those same requests.
     for (const exchange of this.#openAt(peer)) exchange.onVerdict(peer);
     if (verdict === 'sound') return;
     this.#options.logger.info({ peer: peer.target.id }, 'a peer responds again');
@@ -119,7 +122,8 @@ export class PeerWatch {
     if (checks !== undefined) peers.sweep(nowMs, this.#watched);
     for (const peer of silent?.rows.flatMap((target) => peers.find(target) ?? []) ?? []) {
       if (peer.silentMs >= peers.unreachableMs) this.#lose(peer);
-      // The leader needs a verdict on a data plane before it repeats its calls.
+      // The leader needs a verdict on a silent data plane before it assigns that one's asynchronous calls
+      // again.
       else if (peer.target.kind === 'peer' && !peer.isFresh(nowMs)) this.#ask(peer);
     }
   }
@@ -195,6 +199,7 @@ export class PeerWatch {
     if (!peer.isProbed) this.#probe(peer);
   }
 
+  /** Sends a probe. `isCheck` is true for one that the leader's beacon has asked for. */
   #probe(peer: Peer, isCheck = false): void {
     if (this.upstream.probe === undefined || this.#isStopped) return;
     const sentMs = this.#clock.now();
@@ -213,6 +218,7 @@ export class PeerWatch {
     peer.error = error;
     peer.isUnknown = evidence === 'none';
     if (error === undefined) peer.failedChecks = 0;
+    // The first failure of a probe that the leader has asked for is followed by a second probe.
     else if (isCheck && ++peer.failedChecks === 1)
       this.#clock.after(REPEAT_PROBE_MS, () => this.#probe(peer, true));
     if (uptime !== undefined && uptime.incarnation !== peer.incarnation) {

@@ -21,6 +21,7 @@ export function newCallId(random: Random): string {
   return toHex(idBytes);
 }
 
+/** Returns the time until which the caller waits. Only a gRPC call can state one. */
 export function deadlineOfRequest(request: InboundRequest, clock: Clock): number {
   return request.isGrpc === true ? deadlineOf(request.headers, clock.now()) : Number.POSITIVE_INFINITY;
 }
@@ -39,6 +40,9 @@ export function refuse(
 /**
  * Queues the request. One that would need a revision's first sandbox is rejected instead if cold starts are
  * backed up.
+ * @param queueMs how long the request may wait in the queue
+ * @param peerIsAhead whether another data plane has forwarded the request, and has newer endpoints than this
+ * one
  */
 export function beginInvocation(
   context: InvocationContext,

@@ -15,8 +15,8 @@ import type { Gone, HeaderList, InboundRequest } from '../../ports/http-front.ts
 /** Chunks are copied into blocks of this size, because a small chunk may keep a whole read buffer alive. */
 const BLOCK_BYTES = 16_384;
 /**
- * A body of this size is buffered even if others have used up the budget. The listener reads as much of any
- * request.
+ * A body of up to this size is buffered even if others have used up the budget. The data plane's HTTP server
+ * reads this many bytes of every request's body in advance anyway.
  */
 const SMALL_BODY_BYTES = 65_536;
 
@@ -56,6 +56,7 @@ export function lacksLength(
   return body !== undefined && contentLength === undefined && isPlain;
 }
 
+/** A request whose body is a `BufferedBody`. It frees that body's memory when the request ends. */
 export class BufferedRequest implements InboundRequest {
   readonly method: string;
   readonly target: string;
@@ -102,6 +103,7 @@ export class BufferedRequest implements InboundRequest {
   }
 }
 
+/** A body that is first read into memory (`fill`), and then passed on from there (`start`). */
 export class BufferedBody implements ByteSource {
   /** The body's length, which is undefined while it is incomplete, or if it is too large. */
   length: number | undefined = undefined;

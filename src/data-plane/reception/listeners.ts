@@ -66,7 +66,8 @@ export class Listeners {
     const isCurrent = (): boolean => isConfirmed() && this.#public?.certificates.isPulling !== true;
     await until(clock, hasTables, { everyMs: POLL_MS });
     await holdsWithin(clock, isCurrent, { everyMs: POLL_MS, timeoutMs: CONFIRMATION_MS });
-    // Without certificates it must not open: another data plane may pass the balancer's check in its place.
+    // A data plane that has no certificates yet must not open the shared ports. A load balancer would send it
+    // requests, because another data plane of the host may respond to the balancer's health check.
     await until(clock, () => this.#public?.certificates.firstPull !== 'missing', { everyMs: POLL_MS });
     await this.open();
   }
@@ -90,8 +91,9 @@ export class Listeners {
     const { clock, front, host } = this.#ports;
     const endMs = clock.now() + graceMs;
     const closed = Promise.all([front.close(graceMs), this.#public?.close(graceMs)]);
-    // The relay closes last (OP2). The calls that it takes from the other data planes meanwhile need time
-    // too, so with shared ports it waits for only half of the grace period.
+    // The relay closes last (OP2). With shared ports, it meanwhile accepts calls that the other data planes'
+    // requests cause, and those need time to finish too. So it waits for the other listeners for only half of
+    // the grace period.
     await (this.areShared ? within(clock, graceMs / 2, closed) : closed);
     await Promise.all([closed, host?.relayFront.close(Math.max(SHORT_GRACE_MS, endMs - clock.now()))]);
   }

@@ -1,9 +1,11 @@
 /**
- * Decides which paths in a function's response get back the prefix that was stripped from the request's path
- * (docs/functions/domains.md#routes). reception.ts calls it, and restore-prefix.ts rewrites the headers.
+ * Decides which redirects and cookie paths in a function's response get back the prefix that was stripped
+ * from the request's path (docs/functions/domains.md#routes). reception.ts calls it, and restore-prefix.ts
+ * rewrites the headers. A host route is a rule that maps a host and path prefix to a function, and may strip
+ * that prefix.
  *
- * The setting `restorePrefix` turns this on or off for all paths. Without it, only a request whose host route
- * has stripped a prefix is concerned, and only paths that would otherwise lead to no route.
+ * The setting `restorePrefix` turns this on or off for all paths. Without the setting, a prefix is restored
+ * only if a host route has stripped one, and only in paths that would otherwise lead to no route.
  */
 import type { RoutedFunction } from '../../core/model/function.ts';
 import type { InboundRequest } from '../../ports/http-front.ts';
@@ -27,6 +29,8 @@ export function mountOf(
 ): Mount | undefined {
   const wish = settings?.restorePrefix;
   if (!(wish ?? (stripped ?? '') !== '')) return undefined;
+  // `prefix` is the whole prefix that the caller has used: any part that a trusted proxy has removed,
+  // followed by `stripped` or `/function/NAME`.
   const { host, prefix } = callerToTell(request, target, name, isTrustedProxy, stripped);
   if (prefix === '') return undefined;
   // A proxy may serve other paths of the host itself, so behind one no path is known to lead nowhere.

@@ -35,6 +35,7 @@ export interface OwnPathSources {
   readonly facts?: ProcessFacts | undefined;
 }
 
+/** Returns the reason why `/readyz` fails, or undefined if there is none besides `isReady`. */
 function whyNotReady(
   target: string,
   { link, tables, facts, hasJoined, firstPull }: OwnPathSources,

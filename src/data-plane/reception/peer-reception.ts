@@ -1,8 +1,9 @@
 /**
- * Serves the peer listener, at which other data planes call this one. Most requests are hops (peer-hop.ts):
- * another data plane has admitted them, and forwarded them to this one as the owner of their revision. So
- * they skip routing and access control, but the two data planes' tables may differ for a moment. The listener
- * also responds to probes, and shows the endpoint table (table-view.ts).
+ * Serves the peer listener, at which other data planes call this one. Most requests are hops (peer-hop.ts). A
+ * revision with a concurrency limit has an owner, the only data plane that sends requests to its sandboxes,
+ * and a hop is a request that another data plane has admitted and forwarded to that owner. So hops skip
+ * routing and access control, but the two data planes' copies of the functions may differ for a moment. The
+ * listener also responds to probes, and shows the endpoint table (table-view.ts).
  */
 import { runsAlone } from '../../core/model/function.ts';
 import { UPTIME_HEADER, writeUptime } from '../../lib/uptime.ts';
@@ -56,21 +57,23 @@ export class PeerReception {
     if (called === undefined) {
       const isToCome = hop.revision > specs.lastRevision;
       if (!isToCome || hop.queueMs <= 0 || !isReady()) return reject();
-      // The sender has received the revision first. This data plane waits for it, because the sender cannot
-      // always send a request with a body again.
+      // The sender has learned of the revision before this data plane. This one waits for it instead of
+      // rejecting the request, because the sender cannot always send a request with a body again.
       return this.#retry(request, callId, hop);
     }
     const fn = specs.find(called.name);
     if (!senderKnows(request.headers, fn?.settings)) return reject();
-    // The request may go to another revision. One that has lost its traffic and its sandboxes is not to serve
-    // again, and the sender no longer has the body.
+    // The revision may have lost its traffic and its sandboxes since the sender chose it, or may not run
+    // beside the one that has the traffic. It should not start again, and the sender no longer has the body
+    // for a retry. So this data plane chooses another revision itself.
     const mayPass =
       fn !== undefined &&
       (runsAlone(fn, hop.revision) || (followsRoutes && tables.routes.isGone(fn, hop.revision)));
     const revision = mayPass ? tables.routes.choose(fn, called.revision.number) : called.revision;
     const isRerouted = revision.id !== hop.revision;
     if (isRerouted && hop.queueMs <= 0) return refuse(metrics, request, callId, 'no-capacity');
-    // The pause keeps two data planes with different routes from passing it back and forth in a tight loop.
+    // The pause keeps two data planes with different routes from passing the request back and forth in a
+    // tight loop.
     if (isRerouted && !hasWaited) return this.#retry(request, callId, hop);
     // The wait for the next revision's slow start does not use up the time in the queue.
     const untilMs = clock.now() + hop.queueMs + (revision.startWaitMs ?? 0);

@@ -107,8 +107,8 @@ export function ownPathOf(target: string): OwnPath | undefined {
 export const isRoutable = (host: string): boolean => /^[^[.]+\.(?![\d.]*$)/.test(host);
 
 /**
- * Returns the routing table of a data plane. No route takes a host of the data plane's own URLs, under which
- * all functions are called by path.
+ * Returns the routing table of a data plane. Host routes are ignored on the data plane's own host names,
+ * because all functions must stay callable by path there.
  */
 export function routingTable(config: DataPlaneConfig, specs: SpecReplica): RoutingTable {
   const { domain, routeAliasSuffix } = config;

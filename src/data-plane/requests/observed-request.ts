@@ -5,8 +5,7 @@
  * headers, the error page for browsers, and compression.
  *
  *   OB1  `onEnded` is called at most once. It is called for every request that gets a response or whose
- *        caller
- *        leaves, unless the request is ignored, or is an attempt of a call that was not sent.
+ *        caller leaves, unless the request is ignored, or is an attempt of a call that was not sent.
  *   OB2  A request that passes two data planes ends only in the first.
  */
 import type { RoutedRevision } from '../../core/model/function.ts';
@@ -59,6 +58,7 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   /** The attempts at sandboxes or at the revision's owner, in order. */
   readonly sends: Send[] = [];
   readonly trace: RequestTrace | undefined;
+  /** The time at which an asynchronous call was due. It is set only for the attempt of such a call. */
   dueMs: number | undefined = undefined;
   kind: RequestKind;
   function: FunctionName | undefined = undefined;
@@ -66,8 +66,13 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   visit: Visit | undefined = undefined;
   status = 0;
   grpcStatus: number | undefined = undefined;
+  /**
+   * The code of baton's own error, or of another abnormal end. It is undefined for a function's normal
+   * response.
+   */
   reason: string | undefined = undefined;
   message = '';
+  /** The id of the asynchronous call that this request has submitted. */
   acceptedId = '';
   isCold = false;
   /** The value of `Strict-Transport-Security`, unless the response has its own. */
@@ -115,8 +120,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
       this.#gone = how;
       if (how === 'left') this.left();
       this.#onGone?.(how);
-      // Compression may not have sent the response's headers yet, and the rest of the body has just been
-      // canceled.
+      // The caller has stalled, so the rest of the response's body has just been cancelled. Compression may
+      // not even have sent the headers yet, so the connection is aborted.
       if (hasResponse && how === 'stalled') request.abort();
     });
   }
@@ -146,7 +151,8 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
   sent(sentMs: number, sandbox: SandboxId | undefined, coldStart: ColdStart | undefined): Send {
     const spanId = this.trace?.isSampled === true ? this.#observer.tracer?.newSpanId() : undefined;
     const send = { sentMs, sandbox, coldStart, spanId, failure: undefined, report: undefined };
-    // Stages do not overlap, so a hedge (a second, parallel attempt) ends the stage of the attempt before it.
+    // The record divides a request's time into stages that do not overlap. So a hedge (a second, parallel
+    // attempt) ends the stage of the attempt before it.
     const previous = this.sends.at(-1);
     if (previous !== undefined) previous.failure ??= { why: 'unreachable', atMs: sentMs };
     this.sends.push(send);
@@ -171,7 +177,10 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
       : withTraceparent(headers, { ...trace, spanId });
   }
 
-  /** Takes the owner's report (owner-report.ts) out of its response headers. */
+  /**
+   * Takes the report (owner-report.ts) of the data plane to which the request was forwarded out of the
+   * response headers.
+   */
   takeReport(headers: [string, string][]): void {
     const at = headers.findIndex(([name]) => name === REPORT_HEADER);
     const send = this.sends.at(-1);
@@ -277,8 +286,8 @@ function withDefault(headers: HeaderList, name: string, value: string | undefine
 export const UNSENT: ReadonlySet<string> = new Set(['no-capacity', 'queue-full', 'overloaded', 'not-owner']);
 
 /**
- * Whether no sandbox has received the attempt. An asynchronous call that found no slot keeps waiting, and has
- * not used an attempt.
+ * Whether no sandbox has received the attempt. An asynchronous call that found no room at a sandbox keeps
+ * waiting, and has not used an attempt.
  */
 function isUnsent({ reason, sends }: EndedRequest): boolean {
   return sends.length === 0 || UNSENT.has(reason ?? '');

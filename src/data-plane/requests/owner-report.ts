@@ -1,7 +1,9 @@
 /**
- * Carries the owner's part of a request's record back to the data plane where the request arrived. The owner
- * is the data plane to which the requests of a revision with a concurrency limit are forwarded. Such a
- * request is recorded only once, by the first data plane. So that one sends `REPORT_HEADER`
+ * Carries the owner's part of a request's record back to the data plane where the request arrived. A record
+ * describes how a request went, and divides its time into stages. The owner is the data plane to which the
+ * requests of a revision with a concurrency limit are forwarded.
+ *
+ * A forwarded request is recorded only once, by the first data plane. So that one sends `REPORT_HEADER`
  * (owner-attempt.ts), and the owner returns its stages in the same header (observed-request.ts).
  */
 import type { EndedRequest, OwnerReport } from '../../core/requests/ended-request.ts';

@@ -13,7 +13,8 @@ export function beginTrace(headers: HeaderList, tracer: Tracer): RequestTrace {
   const parent = text === undefined ? undefined : parseTraceparent(text);
   const traceId = parent?.traceId ?? tracer.newTraceId();
   const isSampled = tracer.isSampled(traceId, parent);
-  // A span that is not exported must not become a parent.
+  // An unsampled span is not exported, so it must not become a parent. The caller's span id is passed on
+  // instead, if there is one.
   const spanId = isSampled || parent === undefined ? tracer.newSpanId() : parent.spanId;
   const states = parent === undefined ? [] : headers.filter(([name]) => name === 'tracestate');
   const state = states.map(([, value]) => value).join() || undefined;

@@ -1,7 +1,10 @@
 /**
- * Makes a request that matches no host route wait until this data plane's table of functions is as new as the
- * leader's, because the route may just have been acknowledged. reception.ts then routes the request again.
- * Waiting requests share one query for the leader's index, which is sent after they arrived.
+ * Makes a request that matches no host route wait until this data plane's copy of the functions is as new as
+ * the leader's. A host route maps a host and path to a function, and the deployment that adds one may just
+ * have finished. reception.ts then routes the request again.
+ *
+ * The age of a copy is measured by `specIndex`, the position in Raft's log of the last change that it
+ * includes. Waiting requests share one query for the leader's index, which is sent after they arrived.
  */
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
 import { compareFence } from '../../core/model/fence.ts';

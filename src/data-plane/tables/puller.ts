@@ -22,7 +22,7 @@ export interface PullerOptions {
   readonly link: LeaderLink;
   /** Is called with the latest incarnation (run of the process) of this data plane that the leader knows. */
   readonly onHeard: (heard: Incarnation) => void;
-  /** Is called before `onSnapshot` if the pull took longer than a reply may. */
+  /** Is called before `onSnapshot` if the whole pull took longer than the timeout of one reply. */
   readonly onLate?: () => void;
   /** Is called with the complete encoded snapshot. */
   readonly onSnapshot: (bytes: Uint8Array) => void;
@@ -78,6 +78,8 @@ export class Puller {
   /** Requests the next chunk. An overdue request is repeated, but its reply still counts. */
   #next(): void {
     const { clock, link, stream } = this.#options;
+    // `bound` identifies the snapshot whose chunks are being collected, and `next` is the first missing
+    // chunk.
     const { bound, next } = this.#assembler;
     const round = this.#round;
     const overdue = clock.after(link.timeoutMs, () => this.#retry());

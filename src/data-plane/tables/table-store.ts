@@ -115,8 +115,9 @@ export function decodeTables(bytes: Uint8Array): SavedTables {
 }
 
 /**
- * Converts the owners of format 1, which has the function's uid instead of the revision. A function had only
- * one revision then.
+ * Converts the owners of format 1. An owner is the data plane to which the others forward a revision's
+ * requests. Format 1 has the function's uid instead of the revision, because a function had only one revision
+ * then.
  */
 function ownersFromFormat1({ functions }: SpecSnapshot, owners: SavedTable['owners']): SavedTable['owners'] {
   const revisions = new Map(functions.map(({ uid, revisions: [only] }) => [uid, only?.id]));

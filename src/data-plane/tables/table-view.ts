@@ -8,7 +8,9 @@ import type { Tables } from './tables.ts';
 export interface TableView {
   readonly epoch: number;
   readonly term: number;
+  /** The number of the last of the leader's messages with changes of endpoints that was applied. */
   readonly seq: number;
+  /** The position in Raft's log of the last change of a function that was applied. */
   readonly specIndex: number;
   /** The number of endpoints that the leader of this term has not confirmed. */
   readonly unconfirmed: number;

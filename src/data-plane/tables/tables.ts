@@ -96,14 +96,22 @@ export interface TablesOptions {
 
 export class Tables {
   readonly specs: SpecReplica = new SpecReplica();
+  /**
+   * The log index up to which this data plane acknowledges changes of functions. It stays before a change
+   * that restricts callers until that change is saved.
+   */
   readonly acknowledged: AcknowledgedIndex = new AcknowledgedIndex(this.specs);
+  /**
+   * The splits of traffic between revisions that this data plane uses. They may lag behind the newest ones.
+   */
   readonly routes: Routes;
   readonly visitors: Visitors;
   readonly quotas: ReachedQuotas = new ReachedQuotas();
   /** The volumes for which starts wait, according to the last beacon. */
   missingVolumes: readonly MissingVolume[] | undefined;
   /**
-   * The revisions that compute while their callers leave, according to the last beacon (see throttles.ts).
+   * The revisions that are busy on the CPU while their callers leave, according to the last beacon (see
+   * throttles.ts).
    */
   computing: readonly RevisionId[] = [];
   endpoints: EndpointReplica = new EndpointReplica();
@@ -252,8 +260,8 @@ export class Tables {
   }
 
   /**
-   * Calls `run` once the endpoints are a leader's. Those of the file may keep routes in use that were
-   * replaced.
+   * Calls `run` once the endpoints come from a leader, and no longer from the file. The file's endpoints may
+   * make this data plane go on using a split of traffic that was replaced.
    */
   afterEndpoints(run: () => void): void {
     const isKnown = this.#endpointSource === 'leader';
@@ -315,7 +323,8 @@ export class Tables {
     this.#applySpecs(update);
     if (update.fenced) return;
     this.#options.onAllSpecs();
-    // UPGRADE(0.11): its leaders announce no version. They always send this field, which older ones lack.
+    // UPGRADE(0.11): leaders of 0.11 announce no version. They always send `subscribersFollow`, so a revision
+    // without that field comes from a still older leader.
     const revision = snapshot.functions[0]?.revisions[0];
     if (revision === undefined || revision.subscribersFollow !== undefined) return;
     const { message, hint } = olderReleaseError('the leader');
@@ -346,7 +355,8 @@ export class Tables {
       metrics.pulls.inc('specs');
       this.#pullSpecs.pull();
     }
-    // Even if a lookup already brought the change, the leader waits for the new index.
+    // A lookup of one function may already have brought the change. The new log index must still be reported,
+    // because the leader waits for it.
     const isSame = update.changes.length === 0 && update.revokes !== true;
     if (isSame && this.specs.specIndex === this.#appliedIndex) return;
     this.acknowledged.onUpdate(update, this.#appliedIndex);
@@ -383,7 +393,8 @@ export class Tables {
     const isFollowing = this.routes.onEndpoints(update.changes, now) || hasCaughtUp;
     onEffects();
     if (this.#isNewTerm) this.#noteFirst(update.changes, now);
-    // The leader waits for the acknowledgement of withdrawals and owners, but not for that of a new sandbox.
+    // The leader waits for the acknowledgement of withdrawals and of new owners (the data planes to which a
+    // revision's requests are forwarded), but not for that of a new sandbox.
     if (isFollowing || isSnapshot || update.changes.some(({ kind }) => kind !== 'put')) onApplied();
     if (isFollowing || update.changes.length > 0 || update.newFence) this.#saveSoon();
     if (this.#afterEndpoints !== undefined) this.afterEndpoints(this.#afterEndpoints);
