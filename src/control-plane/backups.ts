@@ -26,6 +26,7 @@ import type { Replica } from './replica.ts';
 import type { CommandOrder } from './functions/command-order.ts';
 import { demandKnownSettings, restoreWarnings } from './functions/setting-checks.ts';
 
+/** How long a backup waits for this replica to reach the requested log index. */
 const CATCH_UP_MS = 10_000;
 
 export class Backups implements BackupBackend {
@@ -108,6 +109,10 @@ export class Backups implements BackupBackend {
     }
   }
 
+  /**
+   * Returns warnings about a function that is restored, such as a missing volume. A function is checked at
+   * the entry that has `completes`, which carries its settings.
+   */
   async check(entry: BackupEntry): Promise<string[]> {
     if (entry.kind !== 'restore-revision' || entry.completes === undefined) return [];
     const { name, revision, completes } = entry;
@@ -126,6 +131,10 @@ export class Backups implements BackupBackend {
     return warnings;
   }
 
+  /**
+   * Restores a revision, a caller's key, audit records or an API token. Secrets, certificates, the settings
+   * of alerts and backups, and quotas are restored by their own parts of the backend.
+   */
   async restore(
     entry: Exclude<BackupEntry, SecretCommand | EditHttps | EditUpkeep | PutQuota>,
     by: ApiToken,
@@ -151,6 +160,8 @@ export class Backups implements BackupBackend {
     await demandKnownSettings(this.#replica.leading(), name, entry.completes?.settings);
     const { sandbox } = entry.revision.spec;
     await this.#artifacts.secureAll(partsOf(sandbox));
+    // The revision gets this leader's epoch, and a new id when it is proposed (revision-ids.ts). `order` is
+    // its place among other commands for the function (command-order.ts).
     const outcome = await this.#replica.commit({ ...entry, epoch, id: undefined, order }, by);
     if (outcome.kind !== 'done' && outcome.kind !== 'put' && !this.#isThere(entry))
       throw refusal(outcome, name);

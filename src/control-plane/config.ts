@@ -42,7 +42,8 @@ export interface ControlPlaneConfig {
    */
   readonly members: readonly MemberAddress[];
   /**
-   * Whether a replica with an empty directory starts a new cluster if all founders are empty (founding.ts).
+   * Whether a replica with an empty directory starts a new cluster, if all `members` are empty too
+   * (founding.ts).
    */
   readonly bootstrapIfNew?: boolean;
   readonly electionTimeoutMs: number;
@@ -71,6 +72,7 @@ export interface ControlPlaneConfig {
   readonly workerHeartbeatMs: number;
   /** The placement strategy of functions that choose none. */
   readonly placement: PlacementStrategy;
+  /** How long the trial, a test start of one sandbox before a deployment, may take. */
   readonly trialTimeoutMs: number;
   /** How long a commit may take before its caller gets an error that names the missing replicas. */
   readonly commitTimeoutMs: number;
@@ -105,11 +107,15 @@ export interface ControlPlanePorts {
   readonly queueServers?: QueueServers | undefined;
   /** Asks the queue's NATS servers for their health. */
   readonly serverHealth?: ServerHealth | undefined;
+  /** The streams of messages that can trigger functions. */
   readonly sources?: MessageSources | undefined;
   readonly store: LogStore;
   readonly artifacts: ArtifactStore;
   readonly peers: ArtifactPeers;
-  /** Signs vouchers. Without it, nobody can call internal functions. */
+  /**
+   * Signs vouchers, the headers that admit the holder of an API token to internal functions. Without it, the
+   * replica gives out none.
+   */
   readonly vouchers?: VoucherSigner;
   /** Encrypts secrets. Without it, the replica can neither store nor deliver them. */
   readonly cipher?: SecretCipher;
@@ -124,7 +130,7 @@ export interface ControlPlanePorts {
   /** The keys for managing hosts. It is absent unless `baton host` manages this cluster. */
   readonly hostCrypto?: HostCrypto | undefined;
   readonly logger: Logger;
-  /** A number that distinguishes two processes with the same incarnation. */
+  /** A number that distinguishes two processes of this replica that started at the same time. */
   readonly nonce: number;
   /**
    * Called when the replica cannot go on, as when its disk has failed, or its log has entries that this build

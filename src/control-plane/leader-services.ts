@@ -60,8 +60,8 @@ export function leaderServices(
   const certificates = new CertificateFeed(term);
   const edits = new UpkeepEdits(term, replica);
   return [
-    // Secrets come before the publisher, because a deployment that makes staged secrets live must start its
-    // sandboxes with them.
+    // Secrets come before the publisher, which sends the commands to start sandboxes. A deployment can bring
+    // new secrets, and must start its sandboxes with them.
     secrets,
     // The inbox comes before the publisher, whose first beacon asks every process for a report.
     new Inbox(term, publisher, calls, certificates),

@@ -1,7 +1,7 @@
 /**
- * The checks that a replica runs on itself for `baton status`: whether it can read its key files, and the
- * files for the sources of stream triggers. Only a leader needs those files, but a follower checks them too,
- * because it may lead next.
+ * The checks that a replica runs on itself for `baton status`. It must be able to read its key files, and the
+ * files that it needs to connect to sources, the NATS servers whose streams trigger functions. Only a leader
+ * needs those files, but a follower checks them too, because it may lead next.
  */
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
 import { explain } from '../lib/errors.ts';
@@ -51,7 +51,10 @@ export function checkReplica(
   };
 }
 
-/** Returns why the key file cannot open the data keys in the state, or undefined if it can. */
+/**
+ * Returns why the key file cannot decrypt the data keys, which are in the replicated state and encrypt the
+ * secrets. Returns undefined if it can.
+ */
 export function secretsKeyFault({ tables }: MetadataState, { cipher }: Ports): string | undefined {
   const { dataKeys } = tables.secrets;
   if (dataKeys.length === 0 || cipher === undefined) return undefined;
@@ -64,6 +67,10 @@ export function secretsKeyFault({ tables }: MetadataState, { cipher }: Ports): s
   }
 }
 
+/**
+ * Returns why this replica cannot decrypt the credentials of managed hosts, or undefined if it can or there
+ * are none.
+ */
 function clusterKeyFault({ tables }: MetadataState, { hostCrypto }: Ports): string | undefined {
   const { cluster } = tables.hosts;
   if (cluster === undefined) return undefined;

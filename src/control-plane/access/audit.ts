@@ -1,8 +1,9 @@
 /**
  * Writes the audit list, the replicated record of changes made through the API
  * (docs/internals/adr/0047-audit.md). The API announces a mutation with `begin`, and `Replica.commit` then
- * attaches the record to the command with that request id. So the change and its record are committed
- * together. Other changes get a command of their own once they are made.
+ * attaches the record to the Raft command with that request id. So the change and its record are committed
+ * together. For a change without such a command, `add` commits the record on its own, after the change is
+ * made.
  */
 import { clipped } from '../../api/resources/audit.ts';
 import { auditedKeys } from '../../api/resources/documents/audited-keys.ts';
@@ -78,6 +79,10 @@ export class Audit implements AuditBackend {
     return { audit: this.#recordOf({ ...change, detail: clipped(detail, limits.auditDetailBytes) }) };
   }
 
+  /**
+   * Describes the keys of the function that the deployment changes. `isRaced` means that another change of
+   * the same function is proposed, so the present state may not be the one that this command replaces.
+   */
   #keysOf(command: PutFunction, own: Expected): string {
     const isRaced = [...this.#expected.values()].some(
       (other) => other !== own && other.isProposed && other.change.object === command.name,
@@ -85,6 +90,10 @@ export class Audit implements AuditBackend {
     return auditedKeys(this.#replica.driver().state.get(command.name), command, isRaced);
   }
 
+  /**
+   * Commits a record on its own. A failure is only logged. With `isRepeated`, a recent equal record is not
+   * added again.
+   */
   async add(change: AuditedChange, isRepeated: boolean): Promise<void> {
     const replica = this.#replica;
     if (isRepeated && this.#hasRecent(change)) return;

@@ -1,6 +1,6 @@
 /**
- * A service of the leader (leader-services.ts) that adds an event for each applied change of a caller's key,
- * an API token or a quota. `baton events` shows them.
+ * A service of the leader (leader-services.ts) that adds an event for each applied change of a quota, an API
+ * token, or a key with which callers reach a function. `baton events` shows them.
  */
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import { limitsText } from '../../core/model/cluster/quota.ts';
@@ -14,6 +14,10 @@ export class AccessEvents implements LeaderService {
     this.#term = term;
   }
 
+  /**
+   * Is called for each applied command. `token` is the name of the API token that has made the change, if
+   * any.
+   */
   applied({ keyChange, tokenChange, quotaChange }: Applied, token: string | undefined): void {
     if (quotaChange !== undefined) {
       const { prefix, quota } = quotaChange;

@@ -1,7 +1,8 @@
 /**
  * The part of the API's backend for the credentials of a function's callers. It creates and revokes keys, and
- * then waits for the data planes, which check them. It also signs vouchers, with which the holder of an API
- * token calls internal functions.
+ * then waits for the data planes, which check them. Those that are late are returned as `laggards`. It also
+ * signs vouchers: headers with which the holder of an API token calls internal functions, which are hidden
+ * from other callers.
  */
 import type { KeyBackend } from '../../api/server/backend.ts';
 import type { CreateKey, MetadataOutcome, RevokeKey } from '../../core/model/metadata.ts';
@@ -55,7 +56,8 @@ export class Keys implements KeyBackend {
     const leadership = this.#replica.leading();
     const outcome = await this.#replica.commit(command, by);
     if (outcome.kind !== 'done') throw keyRefusal(outcome, command);
-    // No function has uid 0, so this does not wait for a rollout.
+    // `waitForRoutes` also waits for the rollout of the given function. No function has uid 0, so this waits
+    // only until the data planes have applied the log up to this change.
     const laggards = await leadership.waitForRoutes(functionUid(0), this.#replica.driver().state.specIndex);
     // If the leader has changed, the client retries with the same request id, and the next leader waits for
     // the data planes.

@@ -25,17 +25,22 @@ export class Tokens implements TokenBackend {
     return this.#replica.driver().state.tokens.size > 0;
   }
 
+  /** Finds a token in this replica's own state, which may be behind. It throws if the token has expired. */
   findHere(hash: Digest): ApiToken | undefined {
     const token = this.#replica.driver().state.tokens.byHash(hash);
     if (token !== undefined) demandUnexpired(token, this.#clock.wall());
     return token;
   }
 
+  /** Finds a token after Raft has confirmed that this replica's state is current. */
   async find(hash: Digest): Promise<ApiToken | undefined> {
     await this.#replica.driver().readIndex();
     return this.findHere(hash);
   }
 
+  /**
+   * Creates the token, and returns the time of its expiry, if it has one. `by` is the token of the request.
+   */
   async create(
     { expiresInMs, ...asked }: NewToken,
     requestId: RequestId,

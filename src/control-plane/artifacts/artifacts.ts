@@ -29,6 +29,7 @@ export interface Member {
   readonly id: ReplicaId;
   /** The base URL of the replica's HTTP server, such as `http://host:port`. */
   readonly http: string;
+  /** Whether the replica has no vote. */
   readonly isLearner?: boolean;
 }
 
@@ -106,8 +107,8 @@ export class Artifacts {
     this.#repeat(WATCH_EVERY_MS, () => this.#sweeper.watch());
     const missed = new MissedArtifacts(this.#ports.clock, this.#view, (digests) => this.holdAll(digests));
     this.#repeat(FETCH_EVERY_MS, () => missed.fetch());
-    // The sweep returns the named artifacts that are missing, as after damage or a deletion, and those are
-    // fetched again.
+    // The sweep returns the artifacts that a revision names and this replica lacks, as after damage or a
+    // deletion. Those are fetched again.
     this.#repeat(this.#options.sweepEveryMs, async () => this.holdAll(await this.#sweeper.sweep()));
   }
 
@@ -179,7 +180,7 @@ export class Artifacts {
 
   /**
    * Reserves the parts on all members, with one request to each. Call this on the leader. A member that
-   * fails, is late or does not know the request counts as having no part.
+   * fails, is late, or whose release lacks this request counts as having no part.
    * @returns the parts that are not known to be on this replica and on a majority
    */
   async reserveOnMajority(parts: readonly Digest[]): Promise<readonly Digest[]> {
@@ -217,6 +218,7 @@ export class Artifacts {
     return parts.filter((part) => !safe.has(part));
   }
 
+  /** Stores an upload on this replica only. With `expected`, the content must have that digest. */
   async put(content: AsyncIterable<Uint8Array>, expected?: Digest): Promise<StoredArtifact> {
     if (expected !== undefined) this.#sweeper.onRequested(expected);
     try {

@@ -26,6 +26,10 @@ export function unknownArtifact(digest: Digest): BatonError {
   });
 }
 
+/**
+ * Returns the error for copies that have failed. `ownFault` is a hint for the case that this replica is the
+ * likely cause.
+ */
 export function tooFew(failed: readonly Failure[], ownFault?: string): BatonError {
   const isSilent = ({ error }: Failure): boolean =>
     isBatonError(error, 'disconnected') || isBatonError(error, 'timeout');

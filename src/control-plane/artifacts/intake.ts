@@ -3,6 +3,8 @@
  * has the leader copy it to a majority (upload.ts). Two sound replicas complete an upload, whatever is wrong
  * with the third:
  *
+ * A disk is sick if it is slow or has failed.
+ *
  *   AI1  A fault of the receiving replica is an `io` error that names it, and the client then tries its
  *        next replica.
  *   AI2  A leader hands over if it cannot store an artifact that a follower has stored, or if no follower
@@ -22,8 +24,8 @@ import { replicateByLeader, unless } from './upload.ts';
 
 export const ARTIFACT_TIMEOUT_MS = 30_000;
 /**
- * The time for which a replica relays uploads after a failed write. A disk with room for its probe may have
- * none for an artifact.
+ * After a failed write, a replica relays uploads to another for this long. The regular test of its disk may
+ * pass meanwhile, because a disk with room for that small write may have none for an artifact.
  */
 const RELAY_FOR_MS = 60_000;
 
@@ -81,8 +83,8 @@ export class ArtifactIntake {
   async #store(content: AsyncIterable<Uint8Array>, expected: Digest | undefined): Promise<StoredArtifact> {
     const { clock, peers } = this.#ports;
     const { self, artifacts, leader, noLeader } = this.#parts;
-    // An upload without a digest is not from baton's client, which may not retry, so a sick disk does not
-    // refuse it.
+    // baton's own client sends a digest, and repeats an upload that is refused. Another client may not, so a
+    // sick disk does not refuse an upload without a digest.
     const refusal = (): BatonError | undefined => (expected === undefined ? undefined : this.#sickDisk());
     const stored = await unless(clock, () => artifacts.put(content, expected), refusal).catch(
       (error: unknown) => {

@@ -26,11 +26,13 @@ export class MissedArtifacts {
   readonly #view: MissedView;
   readonly #holdAll: HoldAll;
   /**
-   * The named artifacts that were present, or lost for good, at the last look. Only the sweep looks for them
-   * on the disk again.
+   * The artifacts of all revisions that were present, or lost for good, at the last look. They are not
+   * checked again here. The periodic sweep of the disk (sweeper.ts) finds those that go missing later.
    */
   #settled: ReadonlySet<Digest> = new Set();
-  /** The index of the functions' last change, as of the last look that left nothing missing. */
+  /**
+   * The position in Raft's log of the functions' last change, as of the last look that left nothing missing.
+   */
   #specIndex = -1;
   #pauseMs = 0;
   #triedMs = Number.NEGATIVE_INFINITY;

@@ -54,7 +54,9 @@ export class ArtifactSweeper {
   readonly #retention: ArtifactRetention;
   readonly #reservations = new PartReservations();
   readonly #pinned = new Set<ReadonlySet<Digest>>();
-  /** This index and the size of the named artifacts are those of the last sweep. */
+  /**
+   * The log index of the functions' last change, and the size of the named artifacts, as of the last sweep.
+   */
   #specIndex = -1;
   #namedBytes = 0;
   /** The monotonic time since which this replica's state has been recent. */

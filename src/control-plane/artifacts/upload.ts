@@ -9,8 +9,8 @@ import type { Clock, Timer } from '../../ports/system.ts';
 
 const RETRY_MS = 20;
 /**
- * The interval at which `unless` checks for an obstacle. It is long enough for a former leader's own refusal
- * to arrive first.
+ * The interval at which `unless` checks for an obstacle, such as a new leader. It is long enough that a
+ * former leader which still responds can send its own refusal first.
  */
 const LOOK_EVERY_MS = 100;
 
@@ -40,7 +40,8 @@ export async function replicateByLeader(
       await unless(clock, replicate, () => successionOf(leader, replica.leader()));
       return true;
     } catch (error) {
-      // This test is narrower than `isTransient`, because the leader's own `no-quorum` is final.
+      // Only a lost leader is a reason to try again. `isTransient` would also accept `no-quorum`, but that is
+      // the leader's final result.
       const isLost = (['no-leader', 'not-leader', 'disconnected', 'timeout'] as const).some((code) =>
         isBatonError(error, code),
       );
@@ -54,8 +55,8 @@ export async function replicateByLeader(
 const idOf = (leader: LeaderView): string => (leader.kind === 'other' ? leader.member.id : '');
 
 /**
- * Returns an error once another replica leads. A leader on a host without power, or with a hung disk, never
- * responds.
+ * Returns an error once another replica leads than the one that was asked. That ends the wait, because a
+ * leader on a host without power, or with a hung disk, never responds.
  */
 function successionOf(asked: LeaderView, present: LeaderView): BatonError | undefined {
   if (present.kind === 'none' || idOf(present) === idOf(asked)) return undefined;

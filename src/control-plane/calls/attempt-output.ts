@@ -1,7 +1,7 @@
 /**
- * Fetches the last log lines of an asynchronous call's failed attempt from the workers. A data plane asks the
- * leader for them when it is about to write the call's dead letter, and leader-calls.ts passes that request
- * here. The lines are stored with the dead letter.
+ * Fetches the last log lines of an asynchronous call's failed attempt from the workers. When a call has
+ * failed for good, its data plane writes a last record, the dead letter. It first asks the leader for these
+ * lines, to store them in that record, and leader-calls.ts passes the request here.
  */
 import { uidOfCall, type AttemptOutput, type OutputRequest } from '../../core/model/call.ts';
 import { NO_FILTER } from '../../core/model/messages/query.ts';
@@ -57,6 +57,7 @@ export class AttemptOutputs {
       .slice(-limits.deadLetterLines)
       .map(({ text }) => (text.length > LINE_CHARACTERS ? `${text.slice(0, LINE_CHARACTERS)}…` : text));
     let bytes = 0;
+    // The newest lines that fit into `deadLetterBytes` are returned.
     return lines.slice(
       1 + lines.findLastIndex((line) => (bytes += Buffer.byteLength(line)) > limits.deadLetterBytes),
     );

@@ -1,11 +1,12 @@
 /**
- * The leader's index of the open asynchronous calls in one stream of the store. It connects the pure
- * scheduler (core/calls/scheduler.ts) to the store and the bus: follower.ts feeds it the records, and it
- * sends the scheduler's orders to the data planes, which run the calls. In a roll call, it asks each data
- * plane which calls it has.
+ * The leader's index of the open asynchronous calls: those that wait or run. Their records are in the store,
+ * a NATS stream. This class connects the pure scheduler (core/calls/scheduler.ts) to the store and the bus:
+ * follower.ts feeds it the records, and it sends the scheduler's orders to the data planes, which run the
+ * calls. In a roll call, it asks each data plane which calls it has.
  *
- * Ended calls go on to settlement.ts and retention.ts. leader-calls.ts creates an index for each term, and a
- * new one if the stream is replaced.
+ * Ended calls go on to settlement.ts, which passes their outcome on and removes their open record, and to
+ * retention.ts, which limits their room. leader-calls.ts creates an index for each term, and a new one if the
+ * stream is replaced.
  */
 import type { CallRecords, Patience } from '../../calls/records.ts';
 import { CallScheduler, type ScheduledFunction } from '../../core/calls/scheduler.ts';
@@ -43,6 +44,7 @@ const CANCELS_AT_ONCE = 64;
 const ORPHAN_POLICY = asyncPolicy({ keepResultsMs: 600_000 });
 
 export class CallIndex {
+  /** The identity of the stream that this index follows. */
   readonly identity: string;
   readonly scheduler: CallScheduler;
   readonly follower: StoreFollower;
@@ -158,7 +160,7 @@ export class CallIndex {
     this.greet();
   }
 
-  /** Cancels these calls. It starts no further cancellation once its patience has ended. */
+  /** Cancels these calls. It starts no further cancellation once `isPatient` returns false. */
   async cancel(
     heads: readonly CallHead[],
     why: string,
@@ -179,8 +181,9 @@ export class CallIndex {
   #onCall(head: CallHead): void {
     const uid = uidOfCall(head.id);
     const known = this.scheduler.head(head.id);
-    // Before the index is complete, an end without an open record is of a settled call, unless the call never
-    // had one.
+    // An end is new if it follows the open record that the index has. While the index is still reading the
+    // store, an end without an open record belongs to a call that is already settled. The exception is a call
+    // that never had an open record, which shows by its empty `leftovers`.
     const isNew =
       known === undefined ? this.follower.isCaughtUp || head.leftovers.length === 0 : known.seq < head.seq;
     if (!isOpen(head) && isNew) this.settlement.add(head);
@@ -255,8 +258,8 @@ export class CallIndex {
     if (isActive && nowMs >= this.#nextRollCallMs) {
       this.#nextRollCallMs = nowMs + ROLL_CALL_MS;
       this.#roundsLeft--;
-      // Restarting hosts are left out. The restart of a host's worker would end the calls that start after
-      // the restart of its data plane.
+      // The data planes of restarting hosts get no calls. A host's data plane may be back before its worker
+      // restarts, and that would end the calls that have started in between.
       const restarting = new Set(
         raft.state.tables.hosts
           .list()

@@ -15,7 +15,10 @@ import { PURGE_STEP } from './retention.ts';
 
 const WHY = 'canceled with all calls of its function';
 const CANCEL_BATCH = 5_000;
-/** The time for one batch of cancellations, and for the settlement of ended calls. */
+/**
+ * The time limit for one batch of cancellations. A purge also waits this long for ended calls to be settled
+ * (settlement.ts).
+ */
 const WAIT_MS = 3_000;
 const POLL_MS = 10;
 
@@ -23,7 +26,7 @@ export interface Clearing {
   readonly fn: FunctionRecord;
   readonly records: CallRecords;
   readonly clock: Clock;
-  /** Returns the index, once it has every record that was written before. */
+  /** Returns the leader's index of open calls, once it has every record that was written before. */
   readonly current: () => Promise<CallIndex>;
 }
 
@@ -43,6 +46,10 @@ export async function cancelAll(
   return { canceled, until: seen < heads.length ? until : 0 };
 }
 
+/**
+ * Deletes a function's dead letters (calls that have failed for good). Unless `scope` is `failed` it also
+ * deletes the results, and with `all` the open calls too.
+ */
 export async function purge(clearing: Clearing, scope: PurgeScope): Promise<Purged> {
   const { fn, clock, current } = clearing;
   const open = scope === 'all' ? await purgeOpen(clearing) : 0;

@@ -1,10 +1,12 @@
 /**
  * Reads the store of asynchronous calls for the leader's index (call-index.ts): first the records that are
- * there, and then each new one. It also stores which functions are paused.
+ * there, and then each new one. It also stores which functions have their calls paused.
  *
- * The first read takes the open calls, but no results. An open record may be a leftover of a call that has
- * ended and is not settled yet (settlement.ts). So the store also has a watermark, a sequence number up to
- * which all ended calls are settled, and the records after it are read too.
+ * A call that waits or runs has an open record. Its end is a separate record, and the call is settled once
+ * its outcome is passed on and the open record is removed (settlement.ts). The first read takes only the open
+ * records, so it could mistake an ended but unsettled call for an open one. The store therefore has a
+ * watermark, a sequence number up to which all ended calls are settled, and all records after it are read
+ * too.
  */
 import type { CallRecords } from '../../calls/records.ts';
 import type { CallHead } from '../../core/model/call.ts';
@@ -14,8 +16,9 @@ import { callFilter, decodeCallHead } from '../../wire/call-codec.ts';
 
 const WATERMARK = 'settled.seq';
 /**
- * The watermark is saved after this many records. The next leader reads all records after it before it runs a
- * call, so a busy queue needs it more often than at each check.
+ * The watermark is saved after this many records, and at each periodic check of the store. The next leader
+ * reads all records after the watermark before it runs a call, so the checks alone are too rare for a busy
+ * queue.
  */
 const WATERMARK_RECORDS = 500;
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -68,7 +71,8 @@ export class StoreFollower {
       // The watermark is read first, because a previous leader may still be settling calls that the scan
       // finds open.
       const stored = await store.read(WATERMARK);
-      // A watermark beyond its own record was saved after the stream had gone back, and is ignored.
+      // A watermark beyond its own record is ignored. It was saved after the stream had been reset to older
+      // contents.
       this.#watermark = stored !== undefined && Number(stored.meta) < stored.seq ? Number(stored.meta) : 0;
       await Promise.all(
         ['pause.>', callFilter('waiting')].map((filter) =>

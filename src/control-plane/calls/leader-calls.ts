@@ -1,8 +1,9 @@
 /**
  * The leader's service for asynchronous calls during one term. Their records are in the store, a NATS stream,
  * to which data planes write the calls that they accept. This file checks the store periodically, and keeps
- * an index over it (call-index.ts), which assigns the calls to data planes. It also accepts the leader's own
- * calls, those of triggers, and reports the queue's state.
+ * an index (call-index.ts) of the open calls, those that wait or run. The index assigns them to data planes.
+ * This file also accepts the leader's own calls, which triggers such as schedules make, and reports the
+ * queue's state.
  */
 import type { QueueView } from '../../api/server/calls-backend.ts';
 import { CallRecords, isFull, noStore, STORE_FULL, type Written } from '../../calls/records.ts';
@@ -40,7 +41,9 @@ const STATUS_MS = 500;
  */
 const CATCH_UP_MS = 1_000;
 
-/** A call that the leader makes, for a schedule or a source. Access rules do not apply to it. */
+/**
+ * A call that the leader makes, for a schedule or a message from a stream. Access rules do not apply to it.
+ */
 export interface OwnCall {
   /**
    * The parts of the call's id. The same parts give the same call under any leader, and the first names the
@@ -77,6 +80,7 @@ export class LeaderCalls implements LeaderService {
   readonly #watch: StoreWatch | undefined;
   #index: CallIndex | undefined;
   #following: CallIndex | undefined;
+  /** The leader's own calls that are admitted, but not in the index yet. */
   #uncounted = new Uncounted();
   /** The result of the last check of the store. */
   #health: StoreInfo | Error | undefined;

@@ -1,7 +1,7 @@
 /**
- * Lists asynchronous calls for the API (operations.ts). The open ones come from the leader's index. The index
- * has no ended calls, so those are read from the store's stream, latest first. A stream can only be read
- * forwards, so it is read in growing ranges from its end.
+ * Lists asynchronous calls for the API (operations.ts). The open ones, which wait or run, come from the
+ * leader's index in memory. The index has no ended calls, so those are read from the NATS stream that stores
+ * all calls, latest first. A stream can only be read forwards, so it is read in growing ranges from its end.
  */
 import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts';
 import type { CallRecords } from '../../calls/records.ts';
@@ -22,6 +22,10 @@ export interface Listed {
   readonly exists: (uid: FunctionUid) => boolean;
 }
 
+/**
+ * Returns one page. The first begins with the open calls. The result's `before` selects the next page, and is
+ * 0 on the last.
+ */
 export async function listCalls(listed: Listed, query: CallQuery): ReturnType<CallsBackend['list']> {
   const { limit, isFailed, before } = query;
   const open = isFailed || before > 0 ? [] : oldestOpen(listed, query);
@@ -71,7 +75,8 @@ async function latestEnded(
     await records.scan(callFilter(state, uid), Math.max(0, last - span), (record) => {
       if (record.seq > last) return 'stop';
       const head = decodeCallHead(record);
-      // A dead letter that is open again leaves its record for a moment.
+      // A failed call that was retried is open again, but its old record remains for a moment, and is
+      // skipped.
       const isCurrent = !isExpired(head, nowMs) && index.scheduler.head(head.id) === undefined;
       if (isCurrent && reaches({ prefix }, head.name) && exists(uidOfCall(head.id))) range.push(head);
       if (range.length === 2 * limit) range.splice(0, limit);

@@ -133,6 +133,10 @@ export class CallOperations implements CallsBackend {
     return head;
   }
 
+  /**
+   * Retries one batch of a function's dead letters, up to the sequence number `given`, where 0 means now.
+   * Pass the result's `until` as `given` for the next batch. It is 0 after the last one.
+   */
   async retryFailed(fn: FunctionRecord, given: number): Promise<{ retried: number; until: number }> {
     const calls = this.#calls;
     const index = await calls.current(WAIT_MS);
@@ -154,10 +158,12 @@ export class CallOperations implements CallsBackend {
   }
 
   /**
-   * Retries dead letters until the time is over. Removing a dead letter costs the store as much as writing
-   * its new record, so one purge removes them all, if the store has room for both records meanwhile. One
-   * that stays after a failure is removed at its call's end, or by the next batch.
-   * @param areOldest whether the function has no other dead letter up to the last of these
+   * Retries dead letters until `WAIT_MS` is over. A retry writes a new record, and the old one must be
+   * removed, which costs the store as much again. So if possible, one purge removes all old records at the
+   * end. That needs room for both records of each call meanwhile. An old record that stays after a failure is
+   * removed at its call's end, or by the next batch.
+   * @param areOldest whether the function has no other dead letter up to the last of these, which a purge
+   * would remove too
    */
   async #retryBatch(
     fn: FunctionRecord,
@@ -200,6 +206,7 @@ export class CallOperations implements CallsBackend {
     await calls.current(WAIT_MS);
   }
 
+  /** Waits for the calls of a deleted function to be cancelled, and returns their number if it is known. */
   async cancelledOf(uid: FunctionUid): Promise<number | undefined> {
     const calls = this.#replica.leadership?.service(LeaderCalls);
     if (calls === undefined || calls.health instanceof Error) return undefined;
@@ -252,7 +259,8 @@ export class CallOperations implements CallsBackend {
       throw new BatonError('conflict', `call ${id} cannot be retried: ${call.head.error}`, {
         hint: 'read the message with nats stream get STREAM NUMBER, and publish a smaller one',
       });
-    // The retry waits for the call's settlement, because the call to `onFailure` is made from this record.
+    // The retry waits until the call is settled (settlement.ts), because the call to `onFailure` is made from
+    // this record.
     if (!(await this.#replica.until(WAIT_MS, () => index?.settlement.isUnsettled(call.head) !== true)))
       throw new BatonError('unavailable', `the outcome of call ${id} is not stored yet`, {
         hint: 'try again',

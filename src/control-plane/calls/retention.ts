@@ -4,6 +4,9 @@
  * those of deleted functions. A call is settled once its outcome is passed on and its open record is removed
  * (settlement.ts).
  *
+ * A result is the record of a call that has succeeded, and a dead letter that of one that has failed for
+ * good.
+ *
  *   EV1  The record of an end is removed only after its call is settled. Otherwise the open record would be
  *        current again, and run.
  */
@@ -182,6 +185,7 @@ export class Retention {
     host.event('calls-evicted', name, message, name);
   }
 
+  /** Schedules the next batch of the count of calls that ended before this term. */
   #countAfter(pauseMs: number, afterSeq: number, untilSeq: number): void {
     if (this.#isStopped) return;
     this.isComplete = afterSeq >= untilSeq;

@@ -22,8 +22,9 @@ import { sleep } from '../../lib/waiting.ts';
 import type { Clock, Logger } from '../../ports/system.ts';
 
 /**
- * The most calls that each lane settles at once. Removals and follow-ups have separate lanes, because in a
- * full store follow-ups wait for the space that removals free.
+ * The most calls that each lane settles at once. One lane is for calls that only need their open record
+ * removed, and one for calls with a follow-up. They are separate because in a full store, follow-ups wait for
+ * the space that removals free.
  */
 const AT_ONCE = 128;
 const RETRY_MS = 1_000;
@@ -104,8 +105,8 @@ export class Settlement {
   }
 
   /**
-   * Submits the follow-up. It ignores the backlog limits, because the ended call has made room for it, in the
-   * share for which both count.
+   * Submits the follow-up. It ignores the limits on queued calls. The follow-up counts towards the same share
+   * of the queue as the ended call, whose end has made room for it.
    */
   async #followUp(ended: CallHead): Promise<void> {
     const { records, clock, findFunction, onSkipped } = this.#options;

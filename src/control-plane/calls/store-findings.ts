@@ -9,8 +9,8 @@ import type { StoreInfo } from '../../ports/call-store.ts';
 import { REWOUND, type StoreFindings } from './store-watch.ts';
 
 /**
- * How long a stream that went back is shown. The leader repairs the queue, so the loss is a problem only
- * briefly, and a notice afterwards.
+ * How long the status shows that the stream has gone back to older contents. The leader repairs the queue, so
+ * the loss is a problem only briefly, and a notice afterwards.
  */
 const REWOUND_MS = { problem: 60_000, notice: 86_400_000 } as const;
 
@@ -36,7 +36,8 @@ export function storageState(
   health: StoreInfo | Error | undefined,
 ): QueueState | undefined {
   const isDown = health instanceof Error;
-  // A server that has left the queue has JetStream off too, and no copy.
+  // A server that no longer takes part in the queue also has JetStream (NATS's storage) off, but has no copy.
+  // So `off` counts only for a server with a silent copy, or while the queue is down.
   const faults = findings.faults
     .filter(({ kind, server }) => kind !== 'off' || isDown || findings.silentCopies.includes(server))
     .toSorted((a, b) => a.server.localeCompare(b.server));

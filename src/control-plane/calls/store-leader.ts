@@ -1,8 +1,9 @@
 /**
- * Moves the leadership of the queue's stream away from a sick NATS server. The stream has a leader of its
- * own, which NATS elects. store-watch.ts calls `suspect` after a slow check, or if a copy is silent. This
- * file then surveys the servers for a few seconds, and asks that leader to hand over if `queueHandover` finds
- * it sick.
+ * Moves the leadership of the queue's stream away from a sick NATS server. The queue of asynchronous calls is
+ * a NATS stream with copies on several servers. The stream has a leader of its own, which NATS elects.
+ * store-watch.ts calls `suspect` after a slow check of the stream, or if a copy does not respond. This file
+ * then surveys the servers for a few seconds, and asks that leader to hand over if `queueHandover` finds it
+ * sick.
  */
 import type { CallRecords } from '../../calls/records.ts';
 import {

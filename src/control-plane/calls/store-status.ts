@@ -18,7 +18,10 @@ const LOSS_SHOWN_MS = 86_400_000;
 const MIB = 1_048_576;
 const LOST = 'the stream of the queue was lost, with all calls in it';
 
-/** Hashes the stream's identity. The identity itself is the key of call ids, and must not be in the log. */
+/**
+ * Hashes the stream's identity. The ids of calls are derived from the identity as a secret key, so it must
+ * not be in Raft's log itself.
+ */
 const streamOf = (identity: string): string =>
   createHash('sha256').update(identity).digest('hex').slice(0, 16);
 
@@ -64,7 +67,10 @@ export interface StoreFacts {
   /** The findings of store-watch.ts, or undefined if there is no store. */
   readonly findings: StoreFindings | undefined;
   readonly note: CallStoreNote | undefined;
-  /** Whether calls are open, and no data plane responds to the leader's roll calls. */
+  /**
+   * Whether calls are waiting, and no data plane responds to the leader's regular query for the calls that it
+   * runs.
+   */
   readonly isUnserved: boolean;
   readonly nowMs: number;
 }

@@ -123,6 +123,10 @@ export class StoreWatch {
     this.#last = { faults: sole === undefined ? faults : [sole], ...stream };
   }
 
+  /**
+   * Finds out why writes fail if the stream has only one copy. It removes a record that does not exist, and
+   * reads the cause from the error.
+   */
   async #faultOfSoleCopy(): Promise<StorageFault | undefined> {
     const { soleServer } = await this.#records.refresh();
     if (soleServer === undefined) return undefined;
@@ -161,11 +165,12 @@ export class StoreWatch {
         hint: 'raise max_file_store of the servers and max_file of the account, or remove their other streams',
       });
     if (result.kind !== 'written') return;
-    // New calls may have taken the sequence numbers past those that the index knows, so the probe's own
-    // record counts too.
+    // A stream that has gone back normally gives the probe a sequence number that the index has already
+    // passed. But new calls may have used up those numbers meanwhile. So the loss of the previous probe's
+    // record counts as evidence too.
     const isProbeLost = this.#probe?.identity === identity && expectedSeq < this.#probe.seq;
-    // The write proves that the stream went back (QW2), unless it is a new one. That begins at 1 too, and is
-    // reported as a loss.
+    // The write proves that the stream went back (QW2), unless the stream is a new one. A new stream also has
+    // low sequence numbers, and is reported as a loss elsewhere.
     const isRewound =
       (isProbeLost || result.seq <= followedSeq) && (await this.#records.refresh()).identity === identity;
     this.#probe = { identity, seq: result.seq };

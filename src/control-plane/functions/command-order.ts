@@ -56,8 +56,9 @@ export class CommandOrder {
   }
 
   /**
-   * Returns the order of a request. Call it when the request arrives, because one without `begunAt` begins
-   * then, after all commands that have an entry.
+   * Returns the order of a request. Call it when the request arrives, because a request without `begunAt`
+   * counts as begun at that moment, after all commands that are in the log. Such a request is never refused
+   * as overtaken.
    */
   of(kind: ChoiceKind, { begunAt, startedAt, author, stated = [] }: Placed, by: ApiToken): Order {
     const arrival = this.#replica.driver().state.appliedIndex + 1;
@@ -76,6 +77,9 @@ export class CommandOrder {
     };
   }
 
+  /**
+   * Records the deletion of a preview (a temporary copy of functions) in the order, for all of its functions.
+   */
   async closePreview(request: ClosePreviewRequest, by: ApiToken): Promise<void> {
     const { requestId, preview } = request;
     const { choice } = this.of('deletion', request, by);
@@ -84,8 +88,8 @@ export class CommandOrder {
       const outcome = await this.#replica.commit(command, by);
       if (outcome.kind !== 'done') throw refusal(outcome, preview);
     } catch (error) {
-      // UPGRADE(0.11): a replica of that release cannot store it, and the preview's functions are deleted all
-      // the same.
+      // UPGRADE(0.11): a replica of that release cannot store this command. The error is ignored, because the
+      // preview's functions are deleted all the same.
       if (!isTooNew(error)) throw error;
     }
   }
@@ -93,7 +97,7 @@ export class CommandOrder {
 
 /**
  * Returns the values that a deployment chooses even without changing them. There are none if a client without
- * a place in the order sends back a document that it has read.
+ * a place in the order sends back a function's description that it has read from the cluster.
  */
 export function statedByDeployment(request: PutRequest): ValueName[] {
   const { begunAt, ifGeneration, written, percent, secrets, inheritedSettings = [] } = request;
@@ -104,17 +108,18 @@ export function statedByDeployment(request: PutRequest): ValueName[] {
 }
 
 /**
- * Returns those values for a change of routes. A client reads shares of traffic in the form in which it
- * writes them, so they count only with a place in the order, or in a rollback.
+ * Returns the values that a change of routes chooses even without changing them. A client may merely send
+ * back the shares of traffic that it has read, and that looks like a choice. So they count only if the
+ * command has a place in the order, or is a rollback.
  */
 export function statedByRoute({ routes, begunAt, isRollback }: RouteRequest): ValueName[] {
   return routes !== 'keep' && (begunAt !== undefined || isRollback) ? ['traffic'] : [];
 }
 
 /**
- * Checks that a command's choice of traffic still stands. After a failover, an earlier command may have
- * replaced routes that did not start, before their own command was repeated.
- * @param generation the function's generation after that command
+ * Checks that a command's choice of traffic still stands. If its revision did not start, an earlier command
+ * may have replaced that choice. A client that repeats the command after a failover must then get an error.
+ * @param generation the function's generation (its count of changes) after the command
  * @throws BatonError `conflict`
  */
 export function demandStillChosen(

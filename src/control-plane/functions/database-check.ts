@@ -1,10 +1,12 @@
 /**
- * Refuses a deployment whose trial or release command has written a SQLite database outside its volumes.
- * Each of its sandboxes would acknowledge rows, and discard them when it stops. The worker decides which
- * files are certain to be such databases (sandbox/process/inspection/written-files.ts).
+ * Refuses a deployment whose trial (a test start of one sandbox) or release command (such as a migration) has
+ * written a SQLite database outside its volumes. Each of its sandboxes would acknowledge rows, and discard
+ * them when it stops. The worker decides which files are certain to be such databases
+ * (sandbox/process/inspection/written-files.ts).
  *
- * With `stopFirst`, the trial stops the serving sandbox, so its refusal would come too late for that
- * sandbox's rows. There, the databases of the serving sandbox refuse the deployment before the trial.
+ * With `stopFirst`, a function has only one sandbox, so the trial stops the serving one. A refusal after the
+ * trial would come too late for that sandbox's rows. So such a deployment is refused before the trial if the
+ * serving sandbox has a database.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';
@@ -74,7 +76,8 @@ export function databaseRefusalOf(
   if (isExempt(record, request)) return undefined;
   const { name } = request;
   const { sandbox } = request.spec;
-  // The files of a `:temporary` mount are in the overlay too, and are declared as disposable.
+  // The files of a `:temporary` mount are lost with the sandbox too, but the user has declared them as
+  // disposable.
   const temporary = mountsOf(sandbox).filter(({ isTemporary }) => isTemporary);
   const lost = files.filter(
     ({ path, isChanged }) => isChanged === true && !temporary.some((one) => isMountedAt(path, one)),

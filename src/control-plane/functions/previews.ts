@@ -1,7 +1,8 @@
 /**
- * The leader's part in previews, which are temporary copies of functions, named `NAME--PREVIEW`. A tag has an
- * address of the same form, so the checks here keep deployments and changes of tags from mixing the two.
- * `PreviewExpiry` is the leader's service that deletes previews when they expire.
+ * The leader's part in previews, which are temporary copies of functions, named `NAME--PREVIEW`. A tag, which
+ * is an alias of a revision, is called by a name of the same form. So the checks here keep a preview and a
+ * tag from getting the same name. `PreviewExpiry` is the leader's service that deletes previews when they
+ * expire.
  */
 import { invalidField } from '../../api/resources/invalid.ts';
 import type { Applied, MetadataState } from '../../core/metadata/metadata-state.ts';
@@ -100,6 +101,7 @@ export class PreviewExpiry implements LeaderService {
 
   #poll(): void {
     const { clock } = this.#term.ports;
+    // Nothing expires while the leader's wall clock may still be wrong after its start.
     const wallMs = this.#term.awaitsClocks ? 0 : clock.wall();
     const expire = (record: FunctionRecord): void => {
       const isDue = (record.settings?.preview?.expiresMs ?? Infinity) <= wallMs;

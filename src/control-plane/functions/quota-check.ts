@@ -1,6 +1,7 @@
 /**
- * Refuses a deployment that would exceed a quota, so that registrations.ts runs no release command or trial
- * for it. It computes the function's record as the state machine would, and that decides again at the commit.
+ * Refuses a deployment that would exceed a quota, so that registrations.ts runs none of its code, such as a
+ * migration or a test start. It computes the function's record as Raft's state machine would. The state
+ * machine checks the quota again at the commit.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { deploy } from '../../core/metadata/changes.ts';
@@ -16,6 +17,7 @@ import { refusal } from '../raft/refusals.ts';
 export function demandWithinQuotas(state: MetadataState, requests: readonly PutRequest[]): void {
   const { quotas } = state.tables;
   if (quotas.size === 0) return;
+  // The values are placeholders, because the record is never stored.
   const deployment = { epoch: 0, createdMs: 0, keep: Number.POSITIVE_INFINITY };
   const planned = new Map<FunctionName, FunctionRecord>();
   for (const [i, request] of requests.entries()) {

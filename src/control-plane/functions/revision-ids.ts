@@ -1,7 +1,7 @@
 /**
  * Gives a new revision its id from the leader's clock, when replica.ts proposes the command. A log index
- * would not do. It would be assigned twice after a restore, a recovery or a directory that was put back,
- * while workers and data planes still have the earlier revision under it
+ * would not do as an id. A restore, a recovery, or a data directory that was put back from a copy makes the
+ * log use an index again, while workers and data planes still have the earlier revision under that id
  * (docs/internals/adr/0030-replaced-history.md).
  */
 import type { ProposedCommand } from '../../core/model/metadata.ts';

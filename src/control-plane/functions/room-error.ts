@@ -43,7 +43,10 @@ export function roomError(name: FunctionName, wait: Exclude<RoomWait, { kind: 'c
   }
 }
 
-/** Returns the error for a choice that a later command has replaced, while neither has come to serve. */
+/**
+ * Returns the error for a command whose choice of revisions a later command has replaced, while neither
+ * choice has come to serve.
+ */
 export function replacedError(name: FunctionName): BatonError {
   return new BatonError(
     'timeout',

@@ -3,6 +3,9 @@
  * revisions. It waits until the data planes follow the new routes and those serve, and then commits them as
  * settled (core/metadata/settled-routes.ts). Until then, the function can fall back to its last settled
  * routes. registrations.ts waits here before it replies, and the service also works when nobody waits.
+ *
+ * A change is identified by `specIndex`, its position in Raft's log. Laggards are the data planes that do not
+ * follow it in time.
  */
 import type { RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
@@ -29,6 +32,10 @@ const ROOM_WAIT_MS = 10_000;
 /** How long a command waits while the last sandbox exits, or a start has only just begun. */
 const URGENT_WAIT_MS = 45_000;
 
+/**
+ * Returns how long a command waits in this state. It does not wait for a failed start that is not retried by
+ * itself.
+ */
 function patienceOf(wait: RoomWait): number {
   if (wait.kind === 'coming') return wait.isUrgent ? URGENT_WAIT_MS : ROOM_WAIT_MS;
   return wait.kind === 'down' && wait.nextTry !== 'backoff' ? 0 : ROOM_WAIT_MS;
@@ -72,7 +79,10 @@ export class RouteSettler implements LeaderService {
     if (change?.record !== undefined) this.pursue(change.record.uid);
   }
 
-  /** Settles the function's newest routes once they serve. It gives up when their rollout rests. */
+  /**
+   * Settles the function's newest routes once they serve. It gives up when the leader no longer tries to
+   * start them.
+   */
   pursue(uid: FunctionUid): void {
     const record = this.#term.raft.state.byUid(uid);
     if (record !== undefined && !isSettled(record) && !this.#pursued.has(record.specIndex))
@@ -112,8 +122,9 @@ export class RouteSettler implements LeaderService {
       const record = raft.state.byUid(uid);
       if (this.#term.isOver || record === undefined || isSettled(record, specIndex)) return laggards;
       const isCurrent = areSameRoutes(record.routes, own.routes);
-      // Work in a stopping sandbox has its own time limit. A success now would end the fallback before any
-      // start.
+      // While the new revision waits for an old sandbox to finish its work, the command's own wait starts
+      // over. That work has its own time limit. If the command succeeded now, the function would lose its
+      // fallback before any start.
       if (isCurrent && leader.heldBy(record) !== undefined) sinceMs = ports.clock.now();
       const waitedMs = ports.clock.now() - sinceMs;
       if (isCurrent) {
@@ -124,14 +135,16 @@ export class RouteSettler implements LeaderService {
           if (await this.#confirm(record)) return laggards;
         }
       } else if (own.settled?.isChoice !== true) return laggards;
-      // The replaced revision is still the fallback, so the choice succeeds only if the later routes settle.
+      // A later command has replaced these routes, and the function can still fall back to the revision
+      // before them. So this command succeeds only if the later routes settle.
       else if (waitedMs >= ROOM_WAIT_MS) throw replacedError(record.name);
       await this.#pause(POLL_MS);
     }
   }
 
   /**
-   * Ends the fallback of a choice whose command succeeds although its revisions have not started.
+   * Commits that the function no longer falls back to its earlier routes. Call this when a command succeeds
+   * although its revisions have not started.
    * @returns false if another change came first
    */
   async #confirm(record: FunctionRecord): Promise<boolean> {
@@ -189,8 +202,8 @@ export class RouteSettler implements LeaderService {
       else await this.#storeFailure(current);
       if (progress === 'serving' || progress === 'resting') return laggards;
       if (progress === 'stalled' || ports.clock.now() >= deadlineMs) {
-        // All live data planes count as laggards, because those that follow the change go back once a last
-        // good revision has a sandbox.
+        // The routes have not come to serve. All live data planes count as laggards, because even those that
+        // follow the change go back to the last good revision once that has a sandbox.
         const live = current.specIndex === specIndex ? leader.dataPlanes().filter((row) => row.live) : [];
         return [...new Set([...laggards, ...live.map(({ id }) => id)])];
       }

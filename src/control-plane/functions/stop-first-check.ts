@@ -55,8 +55,8 @@ export function demandWholeTraffic(record: FunctionRecord | undefined, request: 
 }
 
 /**
- * Refuses a derived `stopFirst` while several sandboxes serve. Its limit of one must not take capacity that
- * callers are using.
+ * Refuses a deployment whose `stopFirst` is derived, if several sandboxes serve the function now. The user
+ * has not asked for the limit of one sandbox, so it must not take away capacity that callers are using.
  * @throws BatonError `conflict`
  */
 export function demandOneServing(

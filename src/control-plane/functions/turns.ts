@@ -18,7 +18,10 @@ interface Arrival {
   readonly name: FunctionName;
   /** The id of the request, whose attempts do not give way to each other. */
   readonly requestId?: RequestId;
-  /** The command's place in the order. By default it begins on arrival. */
+  /**
+   * The log index at which the command began, which orders it among the others. By default it begins on
+   * arrival.
+   */
   readonly begunAt?: number | undefined;
 }
 
@@ -75,7 +78,8 @@ export class Turns {
     const isFree = (): boolean => {
       if (turn.isCanceled || !(isSole || turn.hasGivenWay)) return true;
       if (this.#of(turn.name).some((other) => isEarlier(turn, other))) return false;
-      // A release command has no request while it runs.
+      // A later deployment has no open request, and so no turn, while its release command (such as a
+      // migration) runs.
       return !(turn.hasGivenWay && this.#isReleasing(turn.name));
     };
     return !isFree() && holdsWithin(this.#replica.term().ports.clock, isFree, RESULT_POLLING);
@@ -111,9 +115,9 @@ export class Turns {
   }
 
   /**
-   * Makes the trials of earlier commands give way. Call this for a trial or a release command that lacks
-   * room.
-   * @returns whether their room may still come
+   * Makes the trials of earlier commands give way. Call this for a trial or a release command that lacks room
+   * on the workers.
+   * @returns whether room may still come, because a stopped trial may not have exited yet
    */
   takeRoom(turn: Turn): boolean {
     const nowMs = this.#replica.term().ports.clock.now();
@@ -148,7 +152,7 @@ export class Turns {
     return this.#tryingBefore(turn).length > 0;
   }
 
-  /** Ends the waits and the trials of a request whose id is being spent. */
+  /** Ends the waits and the trials of a request that is being cancelled. */
   cancel(name: FunctionName, requestId: RequestId): void {
     for (const turn of this.#of(name).filter((one) => isOf(one, requestId))) {
       turn.isCanceled = true;

@@ -1,8 +1,10 @@
 /**
- * Refuses a command that would move callers from a writable volume to a revision without it. They would see
- * none of its data, and their writes would be acknowledged and lost (docs/internals/adr/0077-volumes.md).
+ * Refuses a command that would move callers from a revision with a writable volume to one without it. A
+ * volume is a directory that outlasts sandboxes. The callers would see none of its data, and their writes
+ * would be acknowledged and lost (docs/internals/adr/0077-volumes.md).
  *
- * Only a user's commands are checked. A canary's verdict, the fallback and a restore do not pass here.
+ * Only a user's commands are checked. The leader's own changes of traffic, as at the end of a canary or after
+ * a failed start, and a restore do not pass here.
  */
 import { commitText } from '../../api/resources/audit.ts';
 import type { PutRequest, RouteRequest } from '../../api/server/backend.ts';
@@ -37,7 +39,8 @@ const asServed = (record: FunctionRecord): FunctionRecord =>
   isSettled(record) ? record : { ...record, routes: record.settled?.routes ?? record.routes };
 
 /**
- * Returns the writable mounts of the revision with most traffic, and of the one that still has its callers.
+ * Returns the writable mounts of the revision with most traffic. While a change has not taken over, it adds
+ * those of the revision that still serves.
  */
 function mountsInUse(record: FunctionRecord): VolumeMount[] {
   const all = [record, asServed(record)].flatMap((one) => writableMounts(mainRevision(one).spec.sandbox));

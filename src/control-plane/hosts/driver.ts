@@ -42,6 +42,7 @@ import { clusterOf, type HostsTerm } from './term.ts';
 const TICK_MS = { busy: 100, resting: 1_000 } as const;
 /** The pause between two attempts of an action. */
 const REPEAT_MS = 500;
+/** Once the queue of asynchronous calls is on the right servers, it is checked again at this interval. */
 const QUEUE_AT_REST_MS = 30_000;
 /**
  * The wait after each phase of a new authority. Processes read changed certificates within 2 s, and a busy
@@ -49,8 +50,8 @@ const QUEUE_AT_REST_MS = 30_000;
  */
 const CERTIFICATE_RELOAD_MS = 5_000;
 /**
- * The wait after the hosts have applied a removal. Processes close the connections of a revoked key within
- * 0.8 s.
+ * The wait after the hosts have applied a removal, which revokes the removed host's keys. Processes close the
+ * connections of a revoked key within 0.8 s.
  */
 const PEERS_RELOAD_MS = 1_000;
 /**
@@ -151,8 +152,9 @@ export class HostsDriver implements LeaderService {
   }
 
   /**
-   * Takes the next step of one host's join or removal. `facts` and `laggards` are from the start of the tick,
-   * so a row that has changed since waits for the next one.
+   * Takes the next step of one host's join or removal. `facts` and `laggards` (which finds the hosts that
+   * have not applied a version of the table) are from the start of the tick, so a row that has changed since
+   * waits for the next tick.
    */
   async #advance(facts: Facts, host: Host, laggards: Laggards): Promise<void> {
     const term = this.term;
@@ -178,7 +180,8 @@ export class HostsDriver implements LeaderService {
     // All hosts use the same ports.
     const at = (own: string): string => joinHostPort(host.address, hostAndPort(own).port);
     const { waitsFor } = await replicas.add({ id, grpc: at(self.grpc), http: at(self.http) }, ROOT);
-    // The hint is dropped, because its advice on starting a replica is for clusters without agents.
+    // The hint is dropped, because its advice on starting a replica is for clusters that `baton host` does
+    // not manage.
     return withoutHint(waitsFor);
   }
 

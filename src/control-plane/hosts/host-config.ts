@@ -14,7 +14,10 @@ const placeOf = ({ address, number }: Host): api.HostPlace => ({ address, number
 export class HostConfigs {
   readonly #name: string;
   readonly #vault: Vault;
-  /** The layout of the cluster at one version of the table. All hosts share it, so it is computed once. */
+  /**
+   * The layout of the cluster (its hosts with their addresses and keys) at one version of the replicated
+   * table of hosts. It is the same for all hosts, so it is computed once.
+   */
   #cached: { readonly version: number; readonly layout: Layout } | undefined;
 
   /** @param name the name of the cluster */

@@ -258,6 +258,9 @@ export class Hosts implements HostsBackend {
     return this.#removalOf(number);
   }
 
+  /**
+   * Returns the progress of a removal. The receipt, from an earlier reply, serves as the credential for that.
+   */
   removal(receipt: string): api.HostProgress {
     const number = Number.parseInt(receipt, 10);
     // The hashes are compared, so that the time of the comparison does not depend on the secret.
@@ -285,6 +288,7 @@ export class Hosts implements HostsBackend {
     };
   }
 
+  /** Handles a host's own request to leave, or to prepare or end its restart. */
   async change(secretHash: string, action: HostAction, isForced: boolean): Promise<api.HostProgress> {
     const term = this.#term();
     const number = term.table.numberOf(secretHash);
@@ -351,6 +355,10 @@ export class Hosts implements HostsBackend {
     return authorityView(term);
   }
 
+  /**
+   * Adds a new key for secrets, which the hosts' agents distribute. It does nothing in a cluster without
+   * managed hosts.
+   */
   async addSecretsKey(requestId: RequestId, by: ApiToken): Promise<void> {
     if (this.#managed === undefined) return;
     const { term } = this.#lead();

@@ -1,7 +1,8 @@
 /**
- * Keeps the long polls of the hosts' agents open at one leader, for sync.ts. A poll ends when its host's
- * configuration changes, or its time is up. Each host, identified by its number, has at most one: a newer
- * poll supersedes the older.
+ * Keeps the long polls of the hosts' agents open at one leader, for sync.ts. An agent is the program that
+ * runs a host's processes, and it polls for their configuration. A poll ends when its host's configuration
+ * changes, or its time is up. Each host, identified by its number, has at most one: a newer poll supersedes
+ * the older.
  */
 import { configVersionOf } from '../../core/hosts/layout.ts';
 import type { HostsView } from '../../core/metadata/host-table.ts';
@@ -9,8 +10,8 @@ import type { Host } from '../../core/model/cluster/host.ts';
 import type { Clock } from '../../ports/system.ts';
 
 /**
- * The least time between two configurations for one host, per host in the cluster. So many joins share few
- * replies.
+ * The least time between two configurations for one host is this, multiplied by the number of hosts. When
+ * many hosts join at once, one reply then covers several joins.
  */
 const PACE_MS_PER_HOST = 3;
 

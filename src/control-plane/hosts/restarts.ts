@@ -1,7 +1,8 @@
 /**
- * Prepares and ends the restart of a host, as for its upgrade. Before it, the leader drains the host's worker
- * and gives up leadership if it runs there. After it, the leader restores the worker's earlier cordon, and
- * waits for the host's processes.
+ * Prepares and ends the restart of a host, as for its upgrade. Before the restart, the leader drains the
+ * host's worker (moves its sandboxes away), and gives up leadership if it runs there. Afterwards it restores
+ * the worker's earlier cordon, the setting that keeps new sandboxes off a worker, and waits for the host's
+ * processes.
  *
  * The host repeats its call (hosts.ts) until it is done. So both exported functions do what is possible now,
  * and return the condition that they wait for, or undefined when they are done.
@@ -116,7 +117,8 @@ export async function endRestart(term: HostsTerm, host: Host): Promise<string | 
   const isRestored = cordon === undefined || (now?.on === cordon.on && now.drain === cordon.drain);
   if (!isRestored && !(await succeeds(parts.cordons.set(worker, cordon))))
     return `worker ${worker} to end its drain`;
-  // An abandoned restart ends without these checks. The other hosts' restarts make them again.
+  // A restart that has taken too long counts as abandoned, and ends without these checks. They are made again
+  // before another host restarts.
   if (isRestarting(host, parts.clock.wall())) {
     const heard = leader.dataPlanes();
     const silent = dataPlanesOf(host).find((own) => !heard.some(({ id, live }) => live && id === own));

@@ -1,7 +1,7 @@
 /**
- * Two changes of the table of hosts that concern the whole cluster, for hosts.ts. `initHosts` creates the
- * table. `addSecretsKey` adds a new key for secrets, which the agents of the replica hosts then write to
- * their key files.
+ * Two changes of the replicated table of managed hosts that concern the whole cluster, for hosts.ts.
+ * `initHosts` creates the table. `addSecretsKey` adds a new key for encrypting secrets. On each host with a
+ * replica, the agent (the program that runs the host's processes) then writes it to the key file.
  */
 import type { InitialHosts } from '../../api/server/hosts-backend.ts';
 import { replicaOf, type HostsCluster } from '../../core/model/cluster/host.ts';
@@ -66,6 +66,7 @@ export async function initHosts(term: HostsTerm, initial: InitialHosts, by: ApiT
   });
 }
 
+/** Checks that the listed replica hosts are exactly the members of Raft. */
 function demandMembers({ parts }: HostsTerm, { hosts }: InitialHosts): void {
   const listed = hosts
     .filter(({ isReplica }) => isReplica)

@@ -1,6 +1,6 @@
 /**
- * Signs the certificates of hosts for sync.ts, one host at a time. All hosts ask at once when the authority
- * changes, and signing for all of them together would stop the replica for seconds.
+ * Signs the certificates of hosts for sync.ts, one host at a time. All hosts ask at once when the cluster's
+ * certificate authority changes, and signing for all of them together would stop the replica for seconds.
  */
 import type { Host, HostsCluster } from '../../core/model/cluster/host.ts';
 import { within } from '../../lib/waiting.ts';
@@ -8,7 +8,10 @@ import type { HostCertificates } from '../../ports/host-crypto.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { Vault } from './vault.ts';
 
-/** How long one call waits for its certificates. It is below the time in which an agent expects a reply. */
+/**
+ * How long one call waits for its certificates. It is below the time in which the calling host expects a
+ * reply.
+ */
 const REPLY_MS = 1_000;
 /** Certificates that no call has fetched are dropped after this time. */
 const KEEP_MS = 10_000;

@@ -121,7 +121,8 @@ export class HostSync {
     const cluster = clusterOf(table);
     const version = versionText(this.#parts.replica.driver().epoch, configVersionOf(table, host));
     const order = compareVersions(version, request.knownVersion);
-    // A replica that is behind the agent may have an authority that was replaced since.
+    // This replica's table may be older than the agent's configuration. If their certificate authorities
+    // differ too, the replica's may have been replaced, so it signs nothing.
     const isOutdated = order < 0 && request.certificateIssuer !== cluster.authorities.issuer.fingerprint;
     return {
       version: order > 0 ? version : undefined,
@@ -141,7 +142,8 @@ export class HostSync {
     const view = hostView(host, wallMs, term);
     const config = version === undefined ? undefined : this.#configs.configOf(table, cluster, host, version);
     const certificates = dueMs <= wallMs ? await this.#signer.certificatesOf(cluster, host) : undefined;
-    // The configuration waits for the certificates, so that its applied version covers both.
+    // If certificates are due and not ready yet, the configuration is withheld too. An agent that reports a
+    // version as applied then has both.
     if (dueMs <= wallMs && certificates === undefined) return { host: view };
     if (config !== undefined) term?.polls.sent(host.number);
     return { host: view, config, certificates };

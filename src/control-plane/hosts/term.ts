@@ -1,7 +1,8 @@
 /**
  * The state about managed hosts that lasts for one term of leadership, such as the reports and open polls of
- * their agents. The other files of this folder share it. It also commits the edits of the replicated table of
- * hosts, one at a time, because each is decided from the table that the last one left.
+ * their agents, the programs that run each host's processes. The other files of this folder share it. It also
+ * commits the edits of the replicated table of hosts, one at a time, because each is decided from the table
+ * that the last one left.
  */
 import type { ReplicasBackend } from '../../api/server/backend.ts';
 import { Agents } from '../../core/hosts/agents.ts';
@@ -50,7 +51,10 @@ export class HostsTerm {
   readonly dead: DeadHosts = new DeadHosts();
   /** For each host, by its number, the condition for the next step of its join or removal. */
   readonly waits: Map<number, string> = new Map();
-  /** The last result of moving the queue, and the servers that it is for. */
+  /**
+   * The last result of moving the queue of asynchronous calls between NATS servers, and the servers that it
+   * is for.
+   */
   queue: { readonly servers: string; readonly progress: QueueProgress } | undefined;
   #edits: Promise<unknown> = Promise.resolve();
   #proposals = 0;
@@ -104,8 +108,8 @@ export class HostsTerm {
 
   /**
    * Commits the edit that `decide` returns, if any.
-   * @param decide runs after all earlier edits were applied, and again if one that had timed out was applied
-   * first
+   * @param decide runs after all earlier edits were applied. It runs again if the table has changed before
+   * its edit, as when an earlier edit had timed out and was applied after all
    */
   edit(by: ApiToken, decide: () => Decision | undefined): Promise<void> {
     const done = this.#edits.then(() => this.#commit(by, decide));

@@ -35,7 +35,10 @@ export function joinTokenView(token: JoinToken): api.JoinToken {
   };
 }
 
-/** Returns the state to show. A host is `unclaimed` while it has no host secret. */
+/**
+ * Returns the state to show. A host is `unclaimed` while the table has no secret with which its agent could
+ * authenticate.
+ */
 export function stateOf(host: Host, wallMs: number): string {
   if (host.state !== 'active') return host.state;
   if (host.secretHash === '') return 'unclaimed';
@@ -71,8 +74,9 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
 }
 
 /**
- * Returns the problem of a host that runs twice, or whose agent is silent. The processes of such a host may
- * all report that they are well.
+ * Returns the problem of a host that runs on two machines, or whose agent (the program that runs its
+ * processes) is silent. Nothing else shows that, because the processes of such a host may all report that
+ * they are well.
  */
 export function hostProblems(host: Host, { agents, parts: { clock } }: HostsTerm): api.Problem[] {
   const { address, number } = host;
@@ -111,6 +115,7 @@ export function authorityView(term: HostsTerm): api.AuthorityState {
   };
 }
 
+/** Returns the distinct platforms of the workers that are not dead. */
 export function platformsOf({ leader }: HostsTerm): string[] {
   const live = leader.workers().filter(({ state }) => state !== 'dead');
   return [...new Set(live.flatMap(({ info }) => info?.machine?.platform ?? []))].sort();

@@ -61,6 +61,8 @@ export class CertificateFeed implements LeaderService {
       }
       if (bytes >= PAGE_BYTES || added.length >= PAGE_ROWS) break;
     }
+    // `digest` is sent only with a page that completes the pull, so that the data plane asks again until
+    // then.
     if (added.length > 0) return { added, removed: [], digest: undefined, thumbprint };
     this.problem = problem;
     if (problem !== '') return { added, removed: [], digest: undefined, thumbprint };

@@ -1,7 +1,8 @@
 /**
- * Encrypts and decrypts the cluster's own secrets in the replicated state, with the same data keys as the
- * secrets of functions. They are the private keys of certificates and of the ACME account, the URLs of
- * receivers of alerts, and the key for the bucket of backups.
+ * Encrypts and decrypts the cluster's own secrets in the replicated state. They are the private keys of
+ * certificates and of the ACME account, the URLs of receivers of alerts, and the key for the bucket of
+ * backups. Like the secrets of functions, they are encrypted with data keys, which are stored in the
+ * replicated state and protected by each replica's key file.
  */
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';
 import type { AcmeAccount, Certificate, Encrypted } from '../../core/model/cluster/https.ts';

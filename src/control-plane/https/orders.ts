@@ -1,8 +1,10 @@
 /**
- * The leader's service that orders and renews certificates for the hosts of routes. After each change, and on
- * a timer, it makes a plan with core/https/steps.ts, and starts the steps that are due. A step is a check
- * that the host leads to the cluster, or a request to the ACME authority (requests.ts). Orders are in the
- * replicated state, so the next leader continues them.
+ * The leader's service that obtains and renews certificates for the host names in functions' routes. An order
+ * is the request for one certificate at the ACME certificate authority.
+ *
+ * After each change, and on a timer, the service makes a plan with core/https/steps.ts, and starts the steps
+ * that are due. A step is a check that the host leads to the cluster, or a request to the authority
+ * (requests.ts). Orders are in the replicated state, so the next leader continues them.
  */
 import { afterCheck, type HostCheck } from '../../core/https/checks.ts';
 import { earlyRenewal } from '../../core/https/early-renewal.ts';
@@ -100,7 +102,7 @@ export class CertificateOrders implements LeaderService {
 
   /**
    * Returns the edit that makes the host's renewal due.
-   * @throws BatonError if the host is not ordered
+   * @throws BatonError if the cluster does not obtain a certificate for this host
    */
   renewalOf(host: string): HttpsEdit {
     return earlyRenewal(this.#facts(), host);
@@ -194,8 +196,9 @@ export class CertificateOrders implements LeaderService {
     for (const [host, action] of start) void this.#run(host, action, account);
     for (const host of this.#checks.keys())
       if (facts.wanted.get(host) === undefined) this.#checks.delete(host);
-    // The sweep waits for reconstruction, because a new leader does not know all data planes yet, and would
-    // take their tags for unused.
+    // The sweep removes stored rows that nothing needs any more. Tags and previews have hosts under the data
+    // planes' domains. A new leader does not know all data planes yet, and would take those hosts for unused,
+    // so the sweep waits for reconstruction.
     if (this.#running.size === 0 && leader.isReconstructed) void this.#sweep(steps);
     this.#planTookMs = ports.clock.now() - beganMs;
     this.#planIn(Math.min(IDLE_MS, nextMs - facts.wallMs));

@@ -7,6 +7,7 @@ import { isAcmeError, type Acme, type AcmeLogin } from '../../ports/acme.ts';
 
 interface Registered {
   readonly url: string;
+  /** The authority's terms of service. */
   readonly terms: string;
   /** The account's private key, as PEM. */
   readonly key: string;
@@ -29,7 +30,7 @@ export async function register(
     if (knownKey !== undefined && isAcmeError(error) && error.failure.kind === 'deactivated')
       return register(acme, login);
     const reason = explain(error);
-    // The code is not `unavailable`, on which the client would repeat the call at once.
+    // The error's code is not `unavailable`, because the client would then repeat the call at once.
     throw new BatonError('invalid-argument', `cannot register the account: ${reason}`, {
       hint: hintFor(reason),
     });

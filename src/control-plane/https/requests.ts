@@ -23,7 +23,7 @@ import { PrivateKeys } from './keys.ts';
 
 const FIRST_POLL_MS = 250;
 const LAST_POLL_MS = 3_000;
-/** After this long, an open order gives its place to others. */
+/** An order that is not complete after this long fails as slow, so that other orders get their turn. */
 const ORDER_MS = 30_000;
 
 /**
@@ -132,8 +132,8 @@ export class AuthorityRequests {
   }
 
   /**
-   * Places an order. The budgets for the authority's rate limits are charged first, because an order counts
-   * there even if its response is lost.
+   * Places an order. baton counts its own use of the authority's rate limits in `budgets`. They are charged
+   * before the request, because an order counts at the authority even if its response is lost.
    */
   async #place(host: string, { charges, replaces }: Extract<Action, { kind: 'place' }>): Promise<void> {
     const budgets = charged(this.#table.budgets, charges, this.#wallMs);
@@ -180,6 +180,7 @@ export class AuthorityRequests {
     );
   }
 
+  /** Asks the authority when the host's certificate should be renewed, and stores that advice. */
   async #askAdvice(host: string, renewalId: string): Promise<void> {
     const { window, retryAfterMs } = await this.#session.askAdvice(renewalId);
     const advice = adviceOf(window, retryAfterMs, this.#wallMs);
@@ -187,8 +188,8 @@ export class AuthorityRequests {
   }
 
   /**
-   * Returns the edit that ends the pause after a success. That resets the count of failures, but does not
-   * shorten a wait that began meanwhile.
+   * Returns the edit that ends the pause, the backoff of all orders after failures, once a request has
+   * succeeded. That resets the count of failures, but does not shorten a wait that began meanwhile.
    */
   #endOfPause(): HttpsEdit {
     return (this.#table.pause?.untilMs ?? Infinity) <= this.#wallMs ? { pause: null } : {};

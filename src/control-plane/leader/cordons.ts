@@ -17,8 +17,8 @@ export interface CordonsHost {
   leader(): Leader;
   now(): number;
   /**
-   * Schedules a turn of the loop, which sends the effects of calls that were made to the leader between
-   * turns.
+   * Schedules a turn of the replica's work loop. The leader's state only queues its commands to workers, and
+   * a turn sends them.
    */
   flush(): void;
   /** Waits for the condition, and returns false when the time runs out. */
@@ -46,7 +46,7 @@ export class Cordons {
     };
     if (await this.#host.until(TIMEOUT_MS, isConfirmed)) return;
     throw new BatonError('timeout', `worker ${worker} has not confirmed the change`, {
-      // A command is for one incarnation of the worker, so a restart drops it.
+      // A command is for one run of the worker's process, so a restart of the worker drops it.
       hint:
         leader.cordonOf(worker) === undefined
           ? 'the worker is dead; start it, then repeat the command'

@@ -110,8 +110,9 @@ export class Leadership {
   }
 
   /**
-   * Whether nothing may become due by the wall clock yet. A single replica may have started with a wrong
-   * clock, and the workers whose clocks could outvote it have not all reported.
+   * Whether the leader must not yet act on times of the wall clock, such as expiries. A cluster's only
+   * replica may have started with a wrong clock. The workers' clocks could outvote it, but they have not all
+   * reported.
    */
   get awaitsClocks(): boolean {
     const { leader, ports, raft } = this;
@@ -126,8 +127,8 @@ export class Leadership {
   }
 
   /**
-   * Visits the rows within the loop's budget of time, over as many turns as that takes. Tables may change
-   * between two rows.
+   * Visits the rows within the time budget of the replica's work loop (turn-loop.ts), over as many of its
+   * turns as that takes. Tables may change between two rows.
    * @param then runs after the last row. Neither function is called once the term is over
    */
   forEach<Row>(rows: Iterable<Row>, visit: (row: Row) => void, then?: () => void): void {
@@ -187,8 +188,8 @@ export class Leadership {
   }
 
   /**
-   * Resolves when every live data plane follows the function's routes, with the names of those that do not in
-   * time.
+   * Waits until every live data plane follows the function's routes (its split of traffic) as of the log
+   * index `specIndex`. Resolves with the names of the data planes that do not in time.
    */
   waitForRoutes(uid: FunctionUid, specIndex: number): Promise<readonly string[]> {
     // After the term there is nothing to wait for, because the next leader waits for the data planes.
@@ -196,7 +197,7 @@ export class Leadership {
     return this.waits.begin((id) => {
       const wait = (): void => this.leader.waitForRoutes(id, uid, specIndex, this.ports.clock.now());
       if (this.loop.bulk(wait)) return;
-      // The loop is overloaded, so the result is at once that no data plane is known to follow.
+      // The loop is overloaded and has refused the work, so all live data planes are reported as late.
       const live = this.leader.dataPlanes().filter((dataPlane) => dataPlane.live);
       this.waits.settle(
         id,

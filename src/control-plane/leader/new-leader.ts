@@ -9,8 +9,8 @@ import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
 /**
- * How long a deployment waits for data planes to follow its routes. If the new revision does not start in
- * that time, the previous one serves.
+ * How long a deployment waits for data planes to send traffic to its revision. If the new revision does not
+ * start in that time, the previous one serves.
  */
 export const FOLLOW_TIMEOUT_MS = 5_000;
 const SANDBOX_OFFSETS = 1_000_000;
@@ -40,12 +40,15 @@ export function newLeader(
       placement: config.placement,
       secretsStampOf: (name) => state.tables.secrets.stampOf(name),
       quotas: state.tables.quotas.list(),
+      // These are the URLs of the replicas from which workers fetch artifacts.
       get artifactSources() {
         const voters = raft.members.filter(({ isLearner }) => isLearner !== true);
-        // The leader comes first, because it has each new artifact, and does not stay on a sick host.
+        // The leader comes first. It has each new artifact, and its host is likely to be sound, because a
+        // leader with a slow disk or network hands leadership over.
         const rank = (id: string): number => (id === config.replica ? 0 : 1);
         return voters.sort((a, b) => rank(a.id) - rank(b.id)).map(({ http }) => http);
       },
+      // These are the sources that are reachable and have their vote.
       get soundSources() {
         const { reachable, nonVoters } = raft.status();
         return raft.members

@@ -25,8 +25,9 @@ import type { Leadership } from './leadership.ts';
 import type { LeaderService } from './service.ts';
 
 /**
- * The interval of beacons until reconstruction ends. Processes that missed the first beacon, or that count
- * lower ones (ADR 30), need the next soon.
+ * The interval of beacons until reconstruction ends. It is short because some processes need the next beacon
+ * soon: those that missed the first, and those that have seen a higher fence and react only after several
+ * beacons with this one (ADR 30).
  */
 const EARLY_BEACON_MS = 100;
 const PROBE_TIMEOUT_MS = 250;
@@ -104,8 +105,9 @@ export class Publisher implements LeaderService {
   }
 
   /**
-   * Reports to the leader state that this thread was blocked. Keep-alives preserve the term of a blocked
-   * leader, which must not take its own pause for the silence of its workers.
+   * Reports to the leader state that this thread was blocked. A second thread keeps the term alive meanwhile,
+   * so the leader is still in office afterwards, and must not take its own pause for the silence of its
+   * workers.
    */
   #noticeStall(): void {
     const { ports, config, leader, isOver } = this.#term;
@@ -192,8 +194,8 @@ export class Publisher implements LeaderService {
   }
 
   /**
-   * Broadcasts a beacon. The first one announces the term, and from later ones a process can notice that it
-   * has missed the last batch.
+   * Broadcasts a beacon. The first one announces the term. Later ones have the position of the latest
+   * changes, from which a process can notice that it has missed some.
    */
   #beacon(): void {
     const { config, ports, subjects, raft, leader, fence, timeline } = this.#term;

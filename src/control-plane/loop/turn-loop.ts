@@ -23,7 +23,9 @@ export interface TurnLoopOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** The sender of bulk work. Neither source waits until all work of the other is done. */
+/**
+ * The sender of bulk work. The two share the time, so that neither waits until all work of the other is done.
+ */
 export type BulkSource = 'workers' | 'data-planes';
 
 /** The time that is counted for work whose duration a coarse clock measures as zero. */
@@ -187,8 +189,9 @@ export class TurnLoop {
   }
 
   /**
-   * Runs one turn. Messages are sent at its end, so prompt work has turns of its own: every other one while
-   * there is bulk work as well.
+   * Runs one turn. Messages are sent only at the end of a turn, so bulk work in the same turn would delay the
+   * results of prompt work. Prompt work therefore has turns of its own: every other one while there is bulk
+   * work as well.
    */
   #turn(): void {
     this.#scheduled = false;
@@ -201,7 +204,7 @@ export class TurnLoop {
     this.#untilMs = untilMs;
     const queue = this.#isPromptsTurn ? this.#prompt : this.#bulk;
     let now = this.#clock.now();
-    // Long work may have used up the budget, and must not starve the queue.
+    // At least one item runs, even if long work has used up the budget, so that the queue does not starve.
     do {
       const work = queue.shift();
       if (work === undefined) break;

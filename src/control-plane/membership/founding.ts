@@ -1,10 +1,11 @@
 /**
- * Starts a new cluster for `--bootstrap-if-new`. An empty replica takes its vote when no other replica has
- * ever seen an election (core/raft/rejoin.ts). control-plane.ts runs this at the replica's start.
+ * Starts a new cluster for `--bootstrap-if-new`. A replica that starts empty has no vote at first. Here it
+ * takes its vote when no other replica has ever seen an election (core/raft/rejoin.ts). control-plane.ts runs
+ * this at the replica's start.
  *
- * Replicas that have all lost their disks look the same. A running worker shows the difference, because it
- * still sends heartbeats to its last leader. A new cluster would stop that worker's sandboxes, so the replica
- * then waits for the operator. So does one whose log was damaged.
+ * Replicas that have all lost their disks look like those of a new cluster. A running worker shows the
+ * difference, because it still sends heartbeats to its last leader. A new cluster would stop that worker's
+ * sandboxes, so the replica then waits for the operator. So does a replica whose log was damaged.
  */
 import { sleep } from '../../lib/waiting.ts';
 import { senderOf } from '../../wire/subjects.ts';

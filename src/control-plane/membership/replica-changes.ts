@@ -32,7 +32,10 @@ import { spreadArtifacts } from './spread.ts';
 const REPLY_MS = 2_000;
 const LOOK_EVERY_MS = 100;
 const RETRY_MS = 1_000;
-/** The number of election timeouts that an obstacle may take to end by itself. */
+/**
+ * How long a change waits for an obstacle to end by itself, in election timeouts. An obstacle is Raft's
+ * reason why the change is not possible now.
+ */
 const PATIENCE = 2;
 
 const EVENTS = {
@@ -130,7 +133,8 @@ export class ReplicaChanges implements LeaderService {
    */
   async #carryOut(change: MembershipChange, by: ApiToken): Promise<void> {
     const { membership } = this.#status();
-    // A learner counts for no majority, so its change needs no artifacts and waits for no other's.
+    // A learner counts for no majority, so adding or removing one needs no copies of artifacts, and waits for
+    // no other change.
     const isOfLearner = (): boolean => memberOf(this.#status().membership, change.id)?.isLearner === true;
     if (change.kind === 'add') return this.#commit(change, by, () => true);
     if (change.kind === 'remove' && memberOf(membership, change.id)?.isLearner === true) {
@@ -148,8 +152,8 @@ export class ReplicaChanges implements LeaderService {
       if (change.id === this.#term.config.replica) return await this.#handOver();
       this.before = this.#term.raft.members;
       const after = votersOf(withChange(this.#status().membership, change));
-      // Uploads depend on the new voters only in the second pass, so a learner that fails the first one fails
-      // no upload.
+      // The artifacts are copied in two passes. From the second on, `planned` makes new uploads need a
+      // majority of the new voters too. So a learner that fails the first pass makes no upload fail.
       for (const planned of [undefined, after]) {
         this.planned = planned;
         await this.#spread(change, after);
@@ -232,8 +236,8 @@ export class ReplicaChanges implements LeaderService {
   }
 
   /**
-   * Calls `act` in the same turn in which the core has no obstacle. Only replicas that respond after `round`
-   * count as live.
+   * Waits until Raft's core has no obstacle to the change, and calls `act` in that same turn. Only replicas
+   * that have responded after Raft's heartbeat round `round` count as live.
    * @returns false if the change is committed already
    */
   async #untilPossible(change: MembershipChange, round: number, act: () => void): Promise<boolean> {

@@ -38,8 +38,8 @@ export class Replicas implements ReplicasBackend {
   }
 
   /**
-   * Returns the replicas that should store artifacts: the members of all electorates, and the learners. A
-   * voter is needed until its removal is committed.
+   * Returns the replicas that should store artifacts: all members, including those without a vote yet. A
+   * voter that is being removed stays in the list until its removal is committed.
    */
   holders(): readonly MemberView[] {
     const members = this.list();

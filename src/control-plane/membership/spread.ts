@@ -1,7 +1,8 @@
 /**
- * Copies artifacts before replica-changes.ts changes the voters, so that every acknowledged one is on a
+ * Copies artifacts before replica-changes.ts changes the voters, so that every acknowledged artifact is on a
  * majority of the new voters too. That includes uploads that no function names yet, and those that the leader
- * lacks. So it asks the replicas for their lists: a majority of the present voters lists them all.
+ * lacks. So it asks the replicas for their lists. Each acknowledged artifact is on a majority of the present
+ * voters, so the lists of any such majority together name them all.
  */
 import type { MemberView } from '../../api/server/backend.ts';
 import { majorityOf } from '../../core/raft/membership.ts';
@@ -16,6 +17,7 @@ export interface Spread {
   readonly self: ReplicaId;
   /** The members that Raft has contact with and that have not lost their disk, this one included. */
   readonly live: readonly MemberView[];
+  /** The voters before the change. `after` has those after it. */
   readonly before: readonly ReplicaId[];
   readonly after: readonly ReplicaId[];
   readonly artifacts: Pick<Artifacts, 'list' | 'hold'>;
@@ -34,8 +36,8 @@ export interface SpreadProblem {
 }
 
 /**
- * Copies the artifacts. It returns the problem, or undefined once a majority of the new voters has every
- * artifact, and so does a promoted learner.
+ * Copies the artifacts. It returns the problem, or undefined once every artifact is on a majority of the new
+ * voters, and on the replica that is about to get its vote, if there is one.
  */
 export async function spreadArtifacts(spread: Spread): Promise<SpreadProblem | undefined> {
   const { before, after } = spread;

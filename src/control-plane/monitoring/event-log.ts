@@ -61,7 +61,8 @@ export class EventLog {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
     if (exit !== undefined && isCrash(exit)) this.#crashes.set(name, (this.#crashes.get(name) ?? 0) + 1);
     if (this.#events.length >= 2 * limits.events) this.#trim();
-    // Events end with the process, so its log must record who changed what.
+    // The events are lost when the process ends. So a change by a named token, or of a token, is also logged,
+    // to record who made it.
     if (isNamed || kind.startsWith('token-')) this.#logger.info({ term, kind, subject, token }, message);
     else this.#logger.debug({ term, kind, subject }, message);
   }
@@ -97,6 +98,8 @@ export class EventLog {
     const rows = this.#events.filter(
       (event) =>
         isAfter(event, after) &&
+        // A cursor without a term counts this replica's own events, so it cannot place those that another has
+        // numbered.
         !(after.term === 0 && after.seq > 0 && this.#adopted.has(event)) &&
         reaches({ prefix }, event.function) &&
         (kinds.length === 0 || kinds.includes(event.kind)) &&

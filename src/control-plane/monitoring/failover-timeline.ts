@@ -52,7 +52,10 @@ type Stage =
 
 interface Summary {
   readonly cause: Cause;
-  /** The number of rounds of PreVote. */
+  /**
+   * The number of rounds of PreVote, in which a replica asks whether it could win before it starts an
+   * election.
+   */
   readonly campaigns: number;
   readonly atMs: Readonly<Partial<Record<Stage, number>>>;
 }

@@ -1,7 +1,7 @@
 /**
  * Serves the API's query for the output of sandboxes, on the leader. Workers store the lines, so it asks
- * those that are up (worker-logs.ts). It reports each worker that is down or removed as a gap, if that may
- * have had lines in the queried time.
+ * those that are up (worker-logs.ts). A worker that is down or removed may have had lines in the queried
+ * time. It is then reported as a gap: a note that lines may be missing.
  */
 import type { LogGap, LogPage, LogsQuery } from '../../api/server/logs-backend.ts';
 import type { HeardProcess } from '../../core/leader/cluster/known-processes.ts';
@@ -54,8 +54,10 @@ export async function functionLogs(
 }
 
 /**
- * Returns a gap for each known worker that is not up. Each source overrides the earlier ones, because it is
- * more exact. Events serve until the table of processes begins, with the first deployment after an upgrade.
+ * Returns a gap for each known worker that is not up. The sources are events, the replicated tables of hosts
+ * and of processes, and the leader's own state. Each overrides the earlier ones, because it is more exact.
+ * Events are needed because after an upgrade, the table of processes is filled only from the first deployment
+ * on.
  */
 function absentWorkers(
   { leader, raft, events, ports }: Leadership,

@@ -44,8 +44,9 @@ export interface Faults {
 }
 
 /**
- * Renders the series of crashes and failures. One that appeared with the first crash would hide that crash
- * from `increase()`, so functions have one in advance.
+ * Renders the series of crashes and failures. Prometheus' `increase()` needs an earlier sample, so a series
+ * that appeared only with the first crash would hide it. Functions without a crash therefore get a series of
+ * 0, up to a limit.
  */
 export async function faultSeries(clock: Clock, faults: Faults, prefix: string): Promise<string> {
   const slices = new Slices(clock);

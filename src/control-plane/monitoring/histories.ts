@@ -29,9 +29,9 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
 }
 
 /**
- * Returns the last time at which an unlisted data plane served, by the events. Those are the source until the
- * table of processes begins. A data plane served until its lease expired, or until the first term in which it
- * did not report.
+ * Returns the last time at which a data plane that the leader does not list has served, according to the
+ * events. They are the only source while the replicated table of processes has no rows yet. A data plane
+ * counts as serving until the event of its departure, or until the first term in which it did not report.
  */
 function lastDepartureMs({ events, ports }: Leadership, listed: ReadonlySet<string>): number {
   const { rows } = events.list({ after: { term: 0, seq: 0 }, kinds: [], function: '', limit: undefined });

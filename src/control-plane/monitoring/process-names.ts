@@ -55,8 +55,8 @@ export class ProcessNames implements LeaderService {
   }
 
   /**
-   * Starts the polls once the cluster's stored version has these rows. An older state keeps its hash until a
-   * user changes it, which raises its version.
+   * Starts the polls once the version of the replicated state supports these rows. After an upgrade, the
+   * state must stay unchanged, with the same hash, until a user's change raises its version.
    */
   #begin(): void {
     const { raft, ports } = this.#term;

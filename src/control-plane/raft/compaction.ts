@@ -1,7 +1,7 @@
 /**
  * Takes snapshots of the applied state for the Raft driver, so that the log stays short. They are encoded in
- * slices between other work, because a large state takes longer to encode than an election timeout, and all
- * replicas begin at the same index.
+ * slices between other work. A large state takes longer to encode than an election timeout, and all replicas
+ * begin at the same index, so they would all be blocked at once.
  */
 import { explain, isBatonError } from '../../lib/errors.ts';
 import type { MetadataState } from '../../core/metadata/metadata-state.ts';

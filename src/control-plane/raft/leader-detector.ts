@@ -70,9 +70,9 @@ export class LeaderDetector {
   }
 
   /**
-   * Schedules the periodic probes. Each is sent when it is due, even if the one before is still open, because
-   * a killed process that the kernel has not cleaned up yet never responds. PROBE_TIMEOUT_MS bounds how many
-   * are open.
+   * Schedules the periodic probes. Each is sent when it is due, even if the one before is still open. A probe
+   * gets no result while the leader's process is killed but its connection is not closed yet, and must not
+   * delay the next. `PROBE_TIMEOUT_MS` bounds how many are open.
    */
   #schedule(afterMs: number): void {
     const { heartbeatMs, probeMs, advisories } = this.#config;

@@ -1,6 +1,7 @@
 /**
  * Opens a replica's data directory and creates its Raft core from it, when the Raft driver starts. Each start
- * is a new incarnation, whose time is stored and is higher than that of any earlier start in this directory.
+ * gets a new incarnation, a number that identifies this run of the process. Its time is stored, and is higher
+ * than that of any earlier start in this directory.
  */
 import { BatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';
@@ -12,6 +13,7 @@ import { membershipCodec } from '../../wire/membership-codec.ts';
 import type { ControlPlaneConfig, ControlPlanePorts } from '../config.ts';
 import { ReplicaIdentity } from './replica-identity.ts';
 
+/** The head start in an election of the replica that a lost leader had named as its successor. */
 const SUCCESSOR_GRACE_MS = 30;
 
 /**

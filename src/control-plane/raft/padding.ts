@@ -15,8 +15,8 @@ export class Padding {
   #sinceMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Returns the padding for a message, if it is due. Only appends and their replies get it, because elections
-   * and the pings of surveys are timed, and must stay small.
+   * Returns the padding for a message, if it is due. Only appends and their replies get it. The messages of
+   * elections, and the pings that measure the links, must stay small because their timing matters.
    */
   of({ to, body }: RaftMessage, nowMs: number): Uint8Array | undefined {
     if (nowMs - this.#sinceMs >= EVERY_MS) {

@@ -11,8 +11,7 @@ type Refusal = Extract<ProposeResult, { readonly ok: false }>['reason'];
 const NOT_KNOWN_TO_ALL = 'not every replica has reported support for this request yet';
 
 /**
- * Whether the command was not proposed because it needs a higher command version than some replica has
- * announced.
+ * Whether the command was not proposed because some replica has not announced that its release supports it.
  */
 export function isTooNew(error: unknown): error is BatonError {
   return isBatonError(error, 'unavailable') && error.message === NOT_KNOWN_TO_ALL;
@@ -34,6 +33,7 @@ export function refusal(reason: Refusal, outdated: readonly MemberVersion[]): Ba
   return new BatonError('unavailable', `the leader is not accepting changes now (${reason})`);
 }
 
+/** Returns the error for a proposal whose leader was replaced. The next leader may still commit it. */
 export function overtaken(): BatonError {
   return new BatonError('outcome-unknown', 'leadership changed before the command was acknowledged', {
     hint: 'retry with the same request id: it takes effect only once',

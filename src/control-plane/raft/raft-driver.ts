@@ -384,8 +384,9 @@ export class RaftDriver {
   }
 
   /**
-   * Refuses a proposal while the cluster has an older stored version and an older process. Such a cluster may
-   * have to go back, so its log stays as it is.
+   * Refuses a proposal while the replicated state has a version from before the last release, and a process
+   * of such a release still runs. That cluster may have to return to the older release, so its log must stay
+   * as it is.
    */
   #demandUpgraded(): void {
     if (this.#state.clusterVersion >= OLDEST_PEER_VERSION) return;
@@ -443,7 +444,8 @@ export class RaftDriver {
 
   /**
    * Moves the cluster to a term above one that a worker or data plane has already seen under another leader.
-   * Each sender can cause this once per process: a log is only replaced between two processes, and a faulty
+   * That happens after the log was replaced, as by a restore. Each sender can cause this only once per run of
+   * this process. Once is enough, because a log is only replaced while the replica is stopped, and a faulty
    * sender must not keep deposing leaders.
    */
   skipTerm(term: number, by: string): void {
@@ -461,6 +463,7 @@ export class RaftDriver {
     this.#loop.raft(() => this.#raft.artifactsReady(appliedIndex, this.#ports.clock.now()));
   }
 
+  /** Gives this empty replica its vote, to start a new cluster (founding.ts). */
   found(): void {
     this.#loop.raft(() => this.#raft.found());
   }

@@ -1,7 +1,11 @@
 /**
- * Logs the conditions that keep a replica out of its cluster until an operator acts, once each. They are a
- * higher epoch, other founders, a diverged history and the replica's removal. The Raft driver calls it for
- * each message and each change of the status.
+ * Logs the conditions that keep a replica out of its cluster until an operator acts, once each:
+ * - Another replica has a higher epoch.
+ * - Another replica has other founders, the members with which the cluster began.
+ * - The histories have diverged: two replicas have applied different entries.
+ * - This replica was removed.
+ *
+ * The Raft driver calls it for each message and each change of the status.
  */
 import { minorityRepair } from '../../api/resources/problems/replica-problems.ts';
 import { majorityOf, votersOf } from '../../core/raft/membership.ts';

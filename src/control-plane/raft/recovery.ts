@@ -60,8 +60,8 @@ export async function recoverStore(store: LogStore, config: Config, isAlone: boo
     votesAboveTerm: 0,
     founders: [],
   });
-  // This comes after the new identity, because the other replicas must never receive this entry under their
-  // epoch.
+  // The entry that removes the others is written only after the new epoch is stored. The other replicas must
+  // never receive it under their own epoch.
   if (isAlone) await removeOthers(store, opened, membership, config);
   return { epoch, voters, lastIndex, lastTerm, functions: state.size, stateHash };
 }

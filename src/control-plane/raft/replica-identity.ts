@@ -1,8 +1,10 @@
 /**
  * Reads and updates the identity that a replica stores beside its log, such as its epoch and whether it
- * votes. It also chooses the founders, the replicas with which the cluster began. Stored founders override
- * the configuration, so a list must be proven before it does: by entries that a voter received under it, or
- * by a leader.
+ * votes. It also chooses the founders, the replicas with which the cluster began.
+ *
+ * The list of founders comes from the configuration at first. A stored list overrides the configuration, so a
+ * mistaken one could not be corrected any more. It therefore counts only once it is proven: this replica has
+ * received entries as a voter under that list, or has had a leader.
  */
 import type { Member } from '../../core/raft/membership.ts';
 import type { LogStore, OpenedStore, StoreIdentity } from '../../ports/log-store.ts';
@@ -26,7 +28,8 @@ export class ReplicaIdentity {
     this.founders = isProven ? stored.map((one) => listed.find(({ id }) => id === one.id) ?? one) : listed;
     this.damagedLog = opened.damagedLog;
     this.#store = store;
-    // The entries of a recovered directory, or of one from an earlier release, do not prove the present list.
+    // A directory that was recovered, or written by an earlier release, has entries but no proven list. Its
+    // entries do not prove the configured list, so an empty one is stored until there is a leader.
     this.#identity = { ...identity, founders: isUsed && !isProven ? [] : this.founders };
   }
 

@@ -7,7 +7,10 @@ import type { MetadataOutcome, ProposedCommand, RequestId } from '../../core/mod
 import type { ApiToken } from '../../core/model/cluster/token.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 
-/** A generation that no function reaches, since each deployment adds only one. */
+/**
+ * A generation (a function's count of changes) that no function reaches. A deletion on the condition of this
+ * generation always fails.
+ */
 const GENERATION_OF_NONE = Number.MAX_SAFE_INTEGER;
 
 /**

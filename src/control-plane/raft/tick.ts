@@ -9,8 +9,9 @@ import type { ControlPlaneConfig } from '../config.ts';
 import type { TurnLoop } from '../loop/turn-loop.ts';
 
 /**
- * Schedules the tick with `soon`, before which sockets are read. If long work comes between the two, they are
- * read again, unless the replica has been slow for too long.
+ * Schedules the tick with `soon`, before which the event loop reads the sockets. If over half an election
+ * timeout passes until the tick would run, more messages may be waiting, so it is scheduled again. After
+ * `limits.stallTimeouts` election timeouts it runs in any case.
  */
 export function tickAfterReading(
   { electionTimeoutMs }: Pick<ControlPlaneConfig, 'electionTimeoutMs'>,

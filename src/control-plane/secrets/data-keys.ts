@@ -34,6 +34,7 @@ export class SecretKeys implements SecretKeysBackend {
     return this.#replica.driver().state.tables.secrets.dataKeys;
   }
 
+  /** Returns the ids of the keys in this replica's key file, or the problem with that file. */
   here(): Omit<ReplicaKeys, 'id'> {
     try {
       const cipher = cipherOf(this.#ports);
@@ -77,8 +78,8 @@ export class SecretKeys implements SecretKeysBackend {
   }
 
   /**
-   * Wraps a data key with the key `by`. It returns undefined if its present key is lost, and nothing is
-   * encrypted with it.
+   * Wraps a data key with the key `by`. It returns undefined if the key that wraps it now is lost and nothing
+   * is encrypted with this data key, so that it can be dropped.
    */
   #rewrapped(dataKey: DataKey, by: string): DataKey | undefined {
     try {

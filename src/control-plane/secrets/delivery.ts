@@ -46,7 +46,7 @@ export function valueOf(
 
 export class SecretDelivery implements LeaderService {
   readonly #term: Leadership;
-  /** The lists of secrets that are in a trial, and not proposed yet. */
+  /** The lists of secrets that are not stored yet, but are being tested by starting a sandbox with them. */
   readonly #tried = new Set<readonly Secret[]>();
 
   constructor(term: Leadership) {
@@ -67,6 +67,7 @@ export class SecretDelivery implements LeaderService {
     this.#term.event('secrets-changed', name, message, name, token);
   }
 
+  /** Makes these secrets available to new sandboxes while `trials` runs, although they are not stored. */
   whileTried<Result>(secrets: readonly Secret[], trials: () => Promise<Result>): Promise<Result> {
     this.#tried.add(secrets);
     return trials().finally(() => this.#tried.delete(secrets));
@@ -86,8 +87,8 @@ export class SecretDelivery implements LeaderService {
     const { sandbox, name, spec } = create;
     const table = this.#term.raft.state.tables.secrets;
     const { live, staged = live } = table.of(name);
-    // A command that is sent again after a change gets the present values. Its stamp is outdated, so the
-    // sandbox is replaced all the same.
+    // A command that is sent again after a change of secrets gets the present values. Its `secretsStamp` is
+    // then outdated, so the leader replaces the sandbox all the same.
     const secrets =
       [live, staged, ...this.#tried].find((list) => stampOf(list) === spec.secretsStamp) ?? live;
     try {

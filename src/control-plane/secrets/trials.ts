@@ -1,7 +1,7 @@
 /**
  * Tests a change of secrets before secrets.ts stores it. Each revision with traffic or a tag gets a trial, in
  * which one sandbox starts with the new values. Revisions that `stopFirst` keeps from running beside the main
- * one are left out.
+ * revision, the one with the most traffic, are left out.
  */
 import { isInUse, mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
 import { excludeEachOther } from '../../core/model/functions/one-instance.ts';
@@ -39,7 +39,8 @@ export async function trySecrets(trial: SecretsTrial): Promise<string | undefine
   const standIns = record.revisions.filter(({ id }) => settled?.hasFailed && percentOf(settled, id) > 0);
   const tryAll = (signal: AbortSignal): Promise<string | undefined> =>
     tryEach(trial, runnable, signal).catch((error: unknown) => {
-      // The chosen code does not start with the present secrets either, so the code that serves decides.
+      // If the newest revisions have already failed to start with the present secrets, their failure shows
+      // nothing. The earlier revisions that serve in their place (`standIns`) then decide.
       if (standIns.length === 0 || !isBatonError(error, 'trial-failed')) throw error;
       return tryEach(trial, standIns, signal);
     });

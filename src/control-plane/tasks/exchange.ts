@@ -1,6 +1,7 @@
 /**
- * Sends one request to the worker of a run or a release command, and returns its reply. The request begins
- * the command, passes input, reads output, or waits for the end. Both directions are sealed with the worker's
+ * Sends one request to the worker of a command, and returns its reply. The command is a run (a one-off
+ * command in a new sandbox) or a deployment's release command, such as a migration. The request begins the
+ * command, passes input, reads output, or waits for the end. Both directions are encrypted with the worker's
  * key, and the leader stores none of it, so any leader can continue.
  */
 import type { TaskReply, TaskRequest } from '../../core/model/task.ts';

@@ -1,8 +1,9 @@
 /**
  * Runs the release command of a deployment, such as a migration, for preparation.ts. Its effect cannot be
  * undone, so it runs at most once (start-once.ts), and only after the function's previous one has ended. It
- * also waits for the results of later commands, which may still overtake its deployment. Each step is
- * committed under an id that derives from the deployment's `releaseId`, so a retry finds how far it got.
+ * also waits for the results of API commands that began later, because one of them may overtake the
+ * deployment, which is then refused. Each step is committed under an id that derives from the deployment's
+ * `releaseId`, so a retry finds how far it got.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';
@@ -26,8 +27,8 @@ import { argvOf } from '../../core/model/functions/procfile.ts';
 
 const WAIT_EVERY_MS = 250;
 /**
- * The time for which a command may outlast its timeout: the wait for `begin`, its grace period, and a margin
- * for the clocks of two leaders.
+ * The time for which a command may outlast its timeout. It covers the wait for the message that begins it,
+ * its grace period, and a margin for the clocks of two leaders.
  */
 const OVERRUN_MS = 2 * limits.runClientMs + limits.runGraceMs;
 /**
@@ -41,7 +42,7 @@ export interface Release extends Pick<Wanted, 'takeRoom'> {
   readonly releaseId: RequestId;
   readonly command: string;
   readonly plan: TrialPlan;
-  /** The place of its deployment in the order of commands. */
+  /** The log index at which its deployment began, which orders that among the function's other changes. */
   readonly begunAt: number;
   /** Whether a later command that is still under way may overtake the deployment. */
   readonly isUndecided: () => boolean;
@@ -76,8 +77,8 @@ export class Releases {
   }
 
   /**
-   * Runs a deployment's work. From the start of its release command until it is decided, no earlier
-   * deployment starts its own.
+   * Runs a deployment's work, and registers the deployment meanwhile. From the start of its release command
+   * until the deployment is committed or refused, no earlier deployment starts a release command.
    */
   async during<Result>(
     deployment: Deployment,

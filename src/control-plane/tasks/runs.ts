@@ -1,7 +1,8 @@
 /**
  * The part of the API's backend for runs and restarts, on the leader. A run is a one-off command in a new
- * sandbox of a function, which start-once.ts starts at most once. Release commands are listed, read and
- * stopped here too. A restart has the leader replace a function's sandboxes, and waits for that.
+ * sandbox of a function, which start-once.ts starts at most once. The release commands of deployments, such
+ * as migrations, are listed, read and stopped here too. A restart has the leader replace a function's
+ * sandboxes, and waits for that.
  */
 import { unknownFunction } from '../../api/errors.ts';
 import type { RunRequest, RunsBackend, StartedRun } from '../../api/server/runs-backend.ts';
@@ -66,6 +67,11 @@ export class Runs implements RunsBackend {
     return term.leader.runs(name);
   }
 
+  /**
+   * Stops a run or a release command. With `isForced`, a release command whose worker is lost is recorded as
+   * ended, so that the next one may start. Returns its row, or only its function's name if the leader has no
+   * row.
+   */
   async stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName> {
     const term = this.#replica.leading();
     await untilReconstructed(term);
@@ -117,8 +123,9 @@ function textOf(command: readonly string[]): string {
 }
 
 /**
- * Returns the arguments to execute. As on Heroku, the name of a process stands for its command. With
- * arguments, a program of the same name wins, as in `celery inspect`.
+ * Returns the arguments to execute. As on Heroku, the name of one of the function's processes stands for that
+ * process's command. If arguments follow and a program has the same name, as in `celery inspect`, the program
+ * is run instead.
  */
 function argvOfRun({ scaling, sandbox }: FunctionSpec, command: readonly string[]): readonly string[] {
   const [name, ...args] = command;

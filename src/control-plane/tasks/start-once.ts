@@ -6,6 +6,9 @@
  *   2. The leader commits a `claim-task` entry, which binds that sandbox to the request id. A retry gets the
  *      sandbox of the first such entry.
  *   3. The leader sends `begin` for that sandbox. Any leader may repeat this.
+ *
+ * A run is a one-off command in a new sandbox. A release command, such as a migration, belongs to a
+ * deployment. Both are tasks.
  */
 import type { StartedRun } from '../../api/server/runs-backend.ts';
 import type { TaskLack, TaskPlan } from '../../core/leader/tasks/tasks.ts';
@@ -26,7 +29,10 @@ const POLL_MS = 5;
 const PLACE_EVERY_MS = 100;
 /** How long a command waits for idle sandboxes to make room. */
 const ROOM_MS = 10_000;
-/** The placeholder in a repeated `claim-task`, which changes nothing, so its sandbox does not matter. */
+/**
+ * A retry commits a `claim-task` only to learn the outcome of the first one, so it names this placeholder
+ * instead of a sandbox.
+ */
 const NO_SANDBOX = { id: 'none' as SandboxId, worker: 'none' as WorkerId };
 
 export type Claimer = Pick<Replica, 'commit' | 'term' | 'driver' | 'audit'>;
@@ -58,8 +64,8 @@ export async function startOnce(replica: Claimer, wanted: Wanted, by: ApiToken):
   const created = term.raft.state.hasDecided(requestId)
     ? undefined
     : await hold(term, wanted, wanted.plan(key)).catch(async (error: unknown) => {
-        // The error means that nothing has run, so no other attempt may bind a sandbox. If one has, that
-        // sandbox is the result.
+        // The error tells the caller that nothing has run, so the request id is used up (spend.ts) to keep
+        // other attempts from binding a sandbox. If one already has, that sandbox is the result instead.
         if (isTransient(error) || (await spend(replica, wanted, by))) throw error;
         return undefined;
       });

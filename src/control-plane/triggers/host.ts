@@ -44,7 +44,9 @@ export class TriggerHost {
     return (await this.calls.submit(this.#function(uid), call)).id;
   }
 
-  /** Returns a quota that can take calls with a smaller body, but never this one. */
+  /**
+   * Returns a quota that is too small ever to take this call, although it could take one with a smaller body.
+   */
   quotaBelow(uid: FunctionUid, call: OwnCall): QueueQuota | undefined {
     const bytes = recordBytesOf(call);
     const { quotas } = this.calls.index?.scheduler.occupancyOf(uid) ?? {};
@@ -52,7 +54,8 @@ export class TriggerHost {
   }
 
   /**
-   * Stores a dead letter without a request, for a message that is too large. The same key gives the same one.
+   * Records a message that is too large as a dead letter, a call that has failed for good. The record has no
+   * request. The same key gives the same record.
    */
   async refuse(
     uid: FunctionUid,

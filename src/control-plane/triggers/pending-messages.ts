@@ -1,7 +1,10 @@
 /**
- * Tracks the messages that one connection to a source has received and not yet enqueued, for stream.ts, and
- * keeps their order (ADR 105). It is a message's turn when no earlier one is in this set, and none is
- * unacknowledged elsewhere, as at a previous leader. The source delivers those again.
+ * Tracks the messages that a stream trigger has received and not yet enqueued as calls, for stream.ts, and
+ * keeps their order (ADR 105). There is one set for each connection to the source, the NATS server that has
+ * the stream.
+ *
+ * It is a message's turn when no earlier one is in this set, and none is missing. A missing message was
+ * delivered elsewhere, as to a previous leader, and not acknowledged. The source delivers those again.
  */
 import { sleep } from '../../lib/waiting.ts';
 import type { SourceMessage } from '../../ports/message-sources.ts';

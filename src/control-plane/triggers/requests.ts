@@ -1,7 +1,7 @@
 /**
- * Builds the HTTP requests that triggers send to their functions: one for each tick of a schedule, and one
- * for each message of a stream. Headers that begin with `x-baton-` describe the trigger. A message's own
- * headers are passed on if they are valid, safe and small enough.
+ * Builds the HTTP requests that triggers send to their functions: one for each tick (due time) of a schedule,
+ * and one for each message of a stream. Headers that begin with `x-baton-` describe the trigger. A message's
+ * own headers are passed on if they are valid, safe and small enough.
  */
 import {
   SINCE_HEADER,

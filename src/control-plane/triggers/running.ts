@@ -22,7 +22,10 @@ export interface Owner {
 }
 
 export abstract class RunningTrigger<Kind extends Trigger = Trigger> {
-  /** The trigger as it is deployed. A deployment may change the keys that are not part of its identity. */
+  /**
+   * The trigger as it is deployed. A deployment may replace it while this object keeps running, as long as
+   * the trigger keeps its position.
+   */
   trigger: Kind;
   readonly owner: Owner;
   /** The trigger's index in the function's key `triggers`. */

@@ -1,7 +1,8 @@
 /**
- * Reads and writes the cursor of a stream trigger, for stream.ts. The cursor is a copy of the trigger's
- * position in its stream, from which it continues if the source loses its consumer. It is a record in the
- * store of asynchronous calls. The leader's own copy is never older than the stored one.
+ * Reads and writes the cursor of a stream trigger, for stream.ts. The NATS server with the stream normally
+ * remembers the trigger's position, in a consumer. The cursor is a copy of that position, from which the
+ * trigger continues if the consumer is lost. It is a record in the store of asynchronous calls. The leader's
+ * own copy is never older than the stored one.
  */
 import type { StreamCursor } from '../../core/triggers/position.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -10,8 +11,8 @@ import type { TriggerHost } from './host.ts';
 import type { Owner } from './running.ts';
 
 /**
- * The keys of these records. They are not under `tick`, where leaders of earlier releases remove all that is
- * no schedule's.
+ * The filter for the keys of these records. They do not begin with `tick` like those of schedules, because
+ * leaders of earlier releases remove every such record that belongs to no schedule.
  */
 export const STREAM_CURSORS = 'stream.*.*.cursor';
 

@@ -104,7 +104,10 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     this.#consuming = undefined;
   }
 
-  /** Connects again, which gives the consumer the present subject. */
+  /**
+   * Connects again, so that the consumer (the trigger's position at the source) filters by the trigger's new
+   * subject.
+   */
   refilter(): void {
     this.hasStarted = false;
     this.#consuming?.stop();
@@ -222,8 +225,9 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
   }
 
   /**
-   * Returns the notice that a trigger without a cursor may have to wait. Only its source can decide that, so
-   * a failure to reach the source announces it.
+   * Returns a warning to append to an error, if the trigger has no cursor and so may have to wait for an
+   * operator. Only the source can show whether it must, by having its consumer or not. So the warning is
+   * given while the source cannot be reached.
    */
   async #outlook(): Promise<string | undefined> {
     if (this.#isWaiting) return undefined;
@@ -320,7 +324,8 @@ export class RunningStream extends RunningTrigger<StreamTrigger> {
     } catch (error) {
       const quota = isBatonError(error, 'no-capacity') ? this.host.quotaBelow(uid, call) : undefined;
       if (quota === undefined) throw error;
-      // The message gets no dead letter, so that a later delivery can still run.
+      // No dead letter (the record of a call that has failed for good) is stored, so that a later delivery of
+      // the message can still run.
       const advice = `it stays in the stream, and runs after baton quota set ${quota.prefix} --queue SIZE`;
       this.report(
         'message-refused',

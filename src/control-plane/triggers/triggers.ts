@@ -67,8 +67,8 @@ export class Triggers implements LeaderService, TriggerBackend {
   /** The last steps of removed schedules, which may still enqueue a tick. */
   readonly #lastSteps = new Set<Promise<unknown>>();
   /**
-   * The changes that wait until the triggers of the earlier term run again, so that removed ones are
-   * forgotten.
+   * The changes that wait until this leader has started the triggers of the earlier term. Only a running
+   * trigger can be found as removed, and have its position deleted.
    */
   #deferred: FunctionChange[] | undefined = [];
   #sweepTimer: Timer | undefined;
@@ -172,6 +172,10 @@ export class Triggers implements LeaderService, TriggerBackend {
     return found;
   }
 
+  /**
+   * Call this after a deployment. It waits for new triggers to start, cancels the waiting calls of removed
+   * schedules, and returns warnings for the user.
+   */
   async deployed(record: FunctionRecord, before: FunctionRecord | undefined): Promise<string[]> {
     const { uid, name, settings: { triggers = [] } = {} } = record;
     const { calls, clock } = this.#host;
@@ -224,6 +228,7 @@ export class Triggers implements LeaderService, TriggerBackend {
       .map((running) => viewOf(running, 1));
   }
 
+  /** Calls the function now as one of its schedules would: that at `index`, or else the first. */
   async fire(
     record: FunctionRecord,
     index: number | undefined,

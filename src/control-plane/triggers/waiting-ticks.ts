@@ -1,7 +1,7 @@
 /**
- * Cancels the waiting calls of schedules that a deployment has removed, for triggers.ts. Such a call is a
- * tick. The leader's index of calls has no requests, so each tick carries a fingerprint of its path and its
- * schedule, by which it is found.
+ * Cancels the waiting calls of schedules that a deployment has removed, for triggers.ts. The asynchronous
+ * call that a schedule makes is a tick. The leader's index of calls does not have their requests, so each
+ * tick carries a fingerprint of its request's path and its schedule, by which it is found.
  */
 import { createHash } from 'node:crypto';
 import { asyncPolicy, type CallHead } from '../../core/model/call.ts';
@@ -23,8 +23,8 @@ export const tickFingerprint = (schedule: Trigger, key: string): string => markO
 const calls = (count: number): string => (count === 1 ? '1 call' : `${count} calls`);
 
 /**
- * Cancels the waiting ticks for whose path no schedule is left. A schedule that only has another time still
- * wants its work done.
+ * Cancels the waiting ticks for whose path no schedule is left. If a schedule with the same path remains,
+ * only the time has changed, so the ticks of the earlier one still run.
  * @param keys the keys of the function's present triggers
  * @returns a line for the cancelled calls, and one for those that remain
  */

@@ -26,13 +26,16 @@ import { pauseProblems } from './pause.ts';
 
 /** The pause between observations. Each reads every worker and function, so a large cluster makes fewer. */
 const OBSERVE_MS = { most: 2_000, perWorker: 2, perFunction: 0.1 } as const;
-/** The receivers' heartbeats stop when an observation is this late. */
+/**
+ * A receiver with the format `heartbeat` gets regular calls that show that alerting works. They stop when an
+ * observation is this late.
+ */
 const BLIND_MS = 20_000;
 /** The number of failed deliveries in a row that make a receiver a problem. */
 const FAILING = 3;
 /**
- * How long an alert stays valid in Alertmanager. A real one outlasts a time without a leader, and a test ends
- * by itself.
+ * How long an alert stays valid in Prometheus' Alertmanager. A real alert lasts long enough to outlast a time
+ * without a leader, in which it is not repeated. A test ends soon by itself.
  */
 const VALID_MS = { alert: 86_400_000, test: 120_000 } as const;
 
@@ -213,6 +216,7 @@ export class Alerts implements LeaderService, AlertsBackend {
     return deliver({ ...this.#sender, validMs: VALID_MS.test }, receiver, { firing, resolved: [] });
   }
 
+  /** Resumes the receivers that a restore has paused. */
   async resume(change: UpkeepChange): Promise<void> {
     const paused = [...this.#edits.table.receivers.values()].filter(({ isPaused }) => isPaused);
     if (paused.length > 0)

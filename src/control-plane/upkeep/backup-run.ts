@@ -101,10 +101,12 @@ export class BackupRun {
   /** Removes the unverified uploads (SB1). It returns the reason if one cannot be removed. */
   async cleanUp(): Promise<string | undefined> {
     if (this.#progress.unverified.length === 0) return undefined;
-    // A commit that timed out may still verify a key.
+    // An earlier commit that timed out may still mark one of these backups as verified, so its outcome is
+    // awaited first.
     await this.#parts.edits.settle();
     for (const key of this.#progress.unverified) {
-      // The credentials may have no rights below an earlier prefix, so a failure there is ignored.
+      // A key may be in the folder of an earlier schedule, for which the present credentials may have no
+      // rights. A failure there is ignored.
       const isHere = key.startsWith(folderOf(this.#schedule));
       const failure = await this.#bucket.discard(key).then(() => undefined, explain);
       if (failure !== undefined && isHere) return failure;

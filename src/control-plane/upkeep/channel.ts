@@ -1,7 +1,8 @@
 /**
- * Delivers the alerts of one receiver, one message at a time, for alerts.ts and leader-watch.ts. The tracker
- * of core/alerts decides which message is due, and the channel sends it and stores the tracker's ledger of
- * open alerts. Each receiver has its own channel, so one that hangs delays only its own messages.
+ * Delivers the alerts of one receiver (a URL), one message at a time, for alerts.ts and leader-watch.ts. The
+ * tracker of core/alerts decides which message is due, and the channel sends it and stores the tracker's
+ * ledger, its record of open alerts. Each receiver has its own channel, so one that hangs delays only its own
+ * messages.
  */
 import { payloadOf } from '../../core/alerts/formats.ts';
 import { AlertTracker, type Message, type Observation } from '../../core/alerts/tracker.ts';
@@ -60,8 +61,8 @@ export class Channel {
   }
 
   /**
-   * Takes the latest observation, and sends a message if one is due. The next step repeats one that was
-   * interrupted.
+   * Takes the latest observation of the cluster's problems, and sends a message if one is due. If a step is
+   * interrupted, the next one sends its message again.
    */
   async step(observation: Observation | undefined): Promise<void> {
     if (this.#isBusy) return;

@@ -55,8 +55,9 @@ export class UpkeepEdits {
     const outcome = await this.#replica.commit({ kind: 'edit-upkeep', requestId, edit }, change?.by ?? ROOT);
     if (outcome.kind === 'not-found') throw unknownReceiver(edit.removed ?? edit.ledger?.receiver ?? '');
     if (outcome.kind !== 'done') throw refusal(outcome, '');
-    // A replica stores its commit index only with the next entry, so another one follows. It needs the
-    // receivers if it restarts and finds no leader.
+    // A replica stores its commit index only together with the next entry, so an empty edit follows.
+    // Otherwise a replica that restarts and finds no leader would not apply this change, and it needs the
+    // receivers to send the alert about that.
     if (edit.receivers !== undefined || edit.removed !== undefined) await this.settle();
   }
 }

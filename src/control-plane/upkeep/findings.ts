@@ -20,8 +20,8 @@ import { RECOUNT_ERRORS_MS } from './function-findings.ts';
 const MINUTE_MS = 60_000;
 const MAX_BYTES = { message: 500, hint: 300 } as const;
 /**
- * The default `relearnMs`. It covers the checks that processes repeat, and agents, which count as silent
- * after 30 s.
+ * The default `relearnMs`. It covers the interval of the checks that processes repeat, and the 30 s after
+ * which the agent of a managed host counts as silent.
  */
 const RELEARN_MS = 45_000;
 /**
@@ -32,7 +32,10 @@ const HOST_MS = 10_000;
 /** The most failing triggers that a status reply lists. */
 const MAX_FAILING_TRIGGERS = 20;
 
-/** A crash loop shows again only after a few failed starts, and with their backoff. */
+/**
+ * The timing of a crash loop, which shows only after a few failed starts with pauses between them. `gapMs` is
+ * how long a finding may be absent without counting as ended.
+ */
 const CRASHES = { relearnMs: 2 * MINUTE_MS, gapMs: 15_000 };
 
 /**
@@ -108,12 +111,13 @@ function statusFindings({ status, recent, unheard }: StatusFacts): Finding[] {
   return [...problems, ...unheard.map(unheardProblem)].map(findingOf);
 }
 
-/** Whether the finding is of a kind that a process that is down causes. */
+/** Whether the finding is of a kind that can be a mere consequence of a process being down. */
 const followsOutage = ({ queue }: api.ClusterStatus, { kind, subject }: Finding): boolean =>
   kind === 'spread' ||
   kind === 'headroom' ||
   (kind === 'queue' && subject === '' && queue?.state === 'degraded');
 
+/** Whether the host is joining, leaving or restarting on purpose. */
 export const isPlanned = ({ state }: Host): boolean => state !== 'active' && state !== 'unclaimed';
 
 /** Whether the join, removal or upgrade of one of these hosts explains the finding. */
@@ -141,8 +145,8 @@ export function countedProblems(facts: StatusFacts, planned: readonly Host[]): C
 }
 
 /**
- * Returns the findings for the alerts. `mayMiss` marks the open alerts whose absence from them proves
- * nothing.
+ * Returns the findings for the alerts. `mayMiss` returns true for an open alert that may be absent from the
+ * findings although its problem persists, so that the alert must not end yet.
  */
 export function observationOf(facts: ClusterFacts): Observation {
   const { status, hosts, others, hasRecovered } = facts;

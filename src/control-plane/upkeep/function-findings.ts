@@ -1,7 +1,10 @@
 /**
- * Finds the faults of one function that cause an alert, although the cluster stays healthy: failed or
- * abandoned requests, repeated crashes, new dead letters and a rolled-back canary. observer.ts calls it for
- * each function. findings.ts explains the timing fields of a finding.
+ * Finds the faults of one function that cause an alert, although the cluster stays healthy. They are failed
+ * or abandoned requests, repeated crashes, new dead letters (asynchronous calls that have failed for good),
+ * and a canary (a gradual deployment) that was rolled back. observer.ts calls it for each function.
+ *
+ * Each fault becomes a finding, from which an alert is made. Its `patienceMs` is how long it must last before
+ * it is sent, and its `relearnMs` how long a new leader may need to find it again.
  */
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
@@ -81,9 +84,10 @@ const errorsHint = (name: string): string =>
 export type ExitEvent = Pick<EventView, 'function' | 'message' | 'wallMs' | 'exit'>;
 
 /**
- * Whether the exit is a crash that counts here. One that delays the next start further is left out, because
- * the status has a problem for such a loop. The first pause counts, because it follows each crash of a
- * function that is at zero between its requests.
+ * Whether the exit is a crash that counts here. A crash that lengthens the pause before the next start is
+ * left out, because `baton status` already shows such a fast loop as a problem. A crash with only the first,
+ * shortest pause counts, because that pause follows each crash of a function that has no sandbox between its
+ * requests.
  */
 const isLateCrash = ({ exit }: ExitEvent): boolean =>
   exit !== undefined && exit.backoffMs <= FIRST_BACKOFF_MS && isCrash(exit);
@@ -121,7 +125,8 @@ export function crashesFinding(
     severity: 'warning',
     message: `function ${name} has crashed ${LOOP.crashes} times in ${ageText(spanMs)} (${last.message})`,
     hint: `baton logs ${name} shows its output`,
-    // A new leader takes the first exit for an early one, and then needs the whole series.
+    // A new leader does not know how long the process has run, so it takes the first exit for an early one
+    // that does not count. It then needs to see the whole series again.
     relearnMs: limits.processProvenMs + 2 * spanMs,
   };
 }

@@ -27,7 +27,10 @@ export class LeaderWatch {
   readonly #ports: ControlPlanePorts;
   readonly #replica: Replica;
   readonly #sender: Sender;
-  /** The channels, by the ciphertext of their URL, which is new whenever the receiver is replaced. */
+  /**
+   * One channel for each receiver of alerts, which sends its messages. The key is the ciphertext of the
+   * receiver's URL, which is new whenever the receiver is replaced.
+   */
   #channels = new Map<string, Channel>();
   #timer: Timer | undefined;
 
@@ -77,7 +80,8 @@ export class LeaderWatch {
   }
 
   /**
-   * Looks for the problem. Of the replicas that reach each other, only the first one with a vote reports it.
+   * Checks whether the cluster has a leader. To avoid duplicate alerts, only the first voting replica among
+   * those that reach each other reports that it has none.
    */
   async #observe(): Promise<Observation | undefined> {
     const { leader, isRemoved } = this.#replica.driver().status();

@@ -68,7 +68,8 @@ export class Observer {
   }
 
   /**
-   * Returns the problems for `baton_problems`. Planned work excuses them for as long as it delays the alerts.
+   * Returns the problems for `baton_problems`. Those that the join, removal or upgrade of a host explains are
+   * marked as planned, for as long as their alerts would be delayed.
    */
   countProblems(brief: api.ClusterStatus): CountedProblems {
     const facts = this.#factsOf(brief, this.#term.leader.functionsBelowScale());
@@ -131,8 +132,8 @@ export class Observer {
   }
 
   /**
-   * Finds the faults of all functions, and those below their scale. It runs every few seconds, so it works in
-   * slices.
+   * Finds the faults of all functions, and the functions that have fewer ready sandboxes than they should. It
+   * runs every few seconds, so it works in slices.
    */
   #visitFunctions(): Promise<{ others: Finding[]; belowScale: FunctionRecord[] }> {
     const term = this.#term;

@@ -8,7 +8,8 @@ import type { Leadership } from '../leader/leadership.ts';
 const REHEARSAL_MS = 86_400_000;
 
 /**
- * Returns the problem once the restore is a day old. The audit list has its time, unless that is long ago.
+ * Returns the problem once the restore is a day old. Its time comes from the audit list, the record of
+ * changes made through the API. A restore that has left that list counts as old.
  */
 export function pauseProblems({ raft, ports }: Leadership, paused: 'alerts' | 'backups'): api.Problem[] {
   const restore = raft.state.tables.audit.records.findLast(({ action }) => action === 'restore');

@@ -246,8 +246,8 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     const credentials = keepsKey ? this.#credentialsOf(stored) : parseCredentials(request);
     // A wrong bucket or key ends here, before anything is stored or canceled.
     const present = await this.#backupsAt(settings, credentials);
-    // `disable` removes the stored `keep` and leaves the backups, so the default must not delete them
-    // silently.
+    // `keep` is the number of backups to retain. After `disable`, the stored value is gone but the backups
+    // remain, so falling back to the default must not delete them silently.
     const expired = expiredOf(present, progress, settings.keep).length;
     if ((request.keep ?? stored?.keep) === undefined && expired > 0)
       throw invalidField(
@@ -336,6 +336,7 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     });
   }
 
+  /** Records the time of a backup that a user has downloaded. */
   async noteManual(): Promise<void> {
     this.#manualMs = Math.floor(this.#term.ports.clock.wall());
     await this.#edits.commit({ lastBackupMs: this.#manualMs });
