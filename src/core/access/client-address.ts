@@ -4,7 +4,9 @@
  * they pass on (caller.ts).
  */
 
+/** Matches an IPv6 address in brackets or an IPv4 address, with an optional port. */
 const WITH_PORT = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/;
+/** Matches the prefix of an IPv4 address that is written as an IPv6 address, as in `::ffff:192.0.2.1`. */
 export const MAPPED_IPV4: RegExp = /^::ffff:(?=\d+\.)/i;
 /** The length of the longest IPv6 address. Longer entries are cut, because a proxy may pass on any text. */
 const ADDRESS_CHARS = 45;

@@ -13,6 +13,9 @@ type Header = readonly [name: string, value: string];
 const ALWAYS_EXPOSED = ['x-call-id', 'x-baton-error', 'retry-after', 'location'];
 const SUBDOMAINS = /^[a-z0-9-]+(?:\.[a-z0-9-]+)*$/;
 
+/**
+ * Whether the rule allows the origin. A `*` within an allowed origin stands for one or more subdomain labels.
+ */
 export function allowsOrigin({ origins }: CorsRule, origin: string): boolean {
   return origins.some((allowed) => {
     if (allowed === '*' || allowed === origin) return true;
@@ -55,6 +58,7 @@ export function withCors(headers: readonly Header[], rule: CorsRule, origin: str
   return [...own, ...added];
 }
 
+/** A preflight request: its origin, and the method and the header names that the browser asks to use. */
 export interface Preflight {
   readonly origin: string;
   readonly method: string;
@@ -62,8 +66,9 @@ export interface Preflight {
 }
 
 /**
- * Returns the headers of the reply to a preflight. Where any are allowed, it repeats the requested method and
- * headers, because `*` covers neither `Authorization` nor requests with credentials.
+ * Returns the headers of the reply to a preflight. If the rule lists no methods, or no headers, it allows all
+ * of them. The reply then repeats the requested ones, because `*` covers neither `Authorization` nor requests
+ * with credentials.
  */
 export function preflightHeaders(rule: CorsRule, asked: Preflight): Header[] {
   const headers = rule.headers.length === 0 ? asked.headers : rule.headers.join(', ');

@@ -5,6 +5,9 @@
 import type { JwtRule } from '../model/functions/access.ts';
 import type { RoutedFunction } from '../model/function.ts';
 
+/**
+ * Returns the URL by which a rule's key set is known: its own URL if the rule has one, or else the issuer's.
+ */
 export const keySetUrl = ({ jwksUrl, issuer }: JwtRule): string => jwksUrl ?? issuer;
 
 export class IssuerUsers {
@@ -24,6 +27,7 @@ export class IssuerUsers {
     if (users?.size === 0) this.#byUrl.delete(url);
   }
 
+  /** Returns one of the functions that use the key set, or undefined if none does. */
   first(url: string): RoutedFunction | undefined {
     const [fn] = this.#byUrl.get(url) ?? [];
     return fn;

@@ -29,6 +29,7 @@ const OTHER_PURPOSE =
 const LOGOUT_EVENT = 'http://schemas.openid.net/event/backchannel-logout';
 /** These claims are lists with spaces between their items (RFC 8693, section 4.2). `scp` is Entra's name. */
 const SCOPES = /^(?:scope|scp)$/;
+/** A refusal shows at most this many characters of a claim's value. */
 const SHOWN_CHARS = 120;
 
 /**
@@ -52,6 +53,7 @@ export function judgeClaims(rule: JwtRule, claims: Claims, type: unknown): Claim
   if (other !== undefined) return refused(other);
   const { subjectClaim = 'sub', subjects } = rule;
   const subject = subjectOf(claimAt(claims, subjectClaim));
+  // A token without a subject is accepted only if the rule names no claim for it, and admits every subject.
   const isAccepted =
     subject === undefined
       ? rule.subjectClaim === undefined && (subjects?.includes('*') ?? true)
@@ -59,6 +61,7 @@ export function judgeClaims(rule: JwtRule, claims: Claims, type: unknown): Claim
   return isAccepted ? { subject, lacksScope: unmet.length > 0 } : refused(subjectClaim);
 }
 
+/** Returns the values of a claim as texts. A list of scopes is split into its items. */
 function valuesOf(claims: Claims, name: string): string[] {
   const texts = textsOf(claimAt(claims, name));
   return SCOPES.test(name) ? texts.flatMap((text) => text.split(' ')) : texts;
@@ -75,7 +78,7 @@ function refused(claim: string, value?: unknown): ClaimsVerdict {
 
 /**
  * Returns a subject as text. A number must be a safe integer, because JSON rounds a larger one, so that two
- * users could get the same.
+ * users could get the same subject.
  */
 function subjectOf(value: unknown): string | undefined {
   if (typeof value === 'number' && Number.isSafeInteger(value)) return `${value}`;

@@ -2,6 +2,9 @@
  * The particulars of well-known JWT issuers: other spellings of their names and scopes, and whether strangers
  * get tokens from them. A shared issuer, such as GitHub's, signs tokens for anybody's account, so a
  * function's rule must name an owner. Deployments are checked for that, and data planes use the spellings.
+ *
+ * A rule is a function's setting `jwt`, which says which tokens it accepts. An owner is the account,
+ * organization or repository for which a token was issued.
  */
 import type { JwtRule } from '../model/functions/access.ts';
 
@@ -15,6 +18,7 @@ const ENTRA = /^https:\/\/(?:login\.microsoftonline\.com|sts\.windows\.net)\/([^
 const ENTRA_HOST =
   /^https:\/\/(?:login\.microsoftonline\.(?:com|us)|login\.partner\.microsoftonline\.cn|sts\.windows\.net|[\w-]+\.(?:ciamlogin|b2clogin)\.com)\//;
 const OPENID_SCOPE = /^(?:openid|profile|email|offline_access)$/;
+/** Matches the names that stand in an issuer of Entra for any tenant. */
 const ANY_TENANT = /^(?:common|organizations|\{tenantid\})$/;
 
 interface SharedIssuer {
@@ -24,10 +28,11 @@ interface SharedIssuer {
   /** Matches the claims besides `sub` that name an owner, and that a stranger cannot choose. */
   readonly ownerClaim: RegExp;
   /**
-   * Matches a character that ends the owner. A value begins with its owner, so a `*` must not come before
-   * such a character.
+   * Matches the character that follows the owner in a claim's value, such as the `/` of `OWNER/REPO`. A
+   * pattern with a `*` before that character would also match other owners.
    */
   readonly ownerEnd?: RegExp;
+  /** A setting that names an owner, for the hint of the error. */
   readonly example: string;
 }
 
@@ -104,8 +109,8 @@ export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule,
 }
 
 /**
- * Describes the problem of a rule that admits strangers. Returns undefined if it admits none, or shows with
- * the subject `*` that it is meant to.
+ * Describes the problem of a rule that admits strangers. Returns undefined if the rule admits none, or if it
+ * admits them on purpose by listing the subject `*`.
  */
 export function strangersOf(rule: JwtRule): { readonly problem: string; readonly hint: string } | undefined {
   const shared = SHARED.find(({ name }) => name.test(normalized(rule.issuer).toLowerCase()));

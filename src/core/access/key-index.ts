@@ -54,6 +54,7 @@ export class KeyIndex<Key extends RoutedKey = RoutedKey> {
     this.#count(key, -1);
   }
 
+  /** Adds a key to the size and the digest, or subtracts it from them. */
   #count({ uid, name, hash }: RoutedKey, sign: 1 | -1): void {
     this.#size += sign;
     this.#digest = (this.#digest + sign * hashLane(`${uid} ${name} ${hash}`)) >>> 0;

@@ -15,8 +15,8 @@ import type { RateLimit, RateUsage } from '../model/functions/access.ts';
 import { RecentMap } from './recent-map.ts';
 
 /**
- * A debt is at most one window, or this time if that is longer (RB2). A data plane that was paused receives
- * much old usage at once.
+ * A bucket's debt (RB2) takes at most one window of the limit to repay, or this time if that is longer. The
+ * debt needs a bound because a data plane that was paused receives much old usage at once.
  */
 const DEBT_MS = 5_000;
 /** This tolerance absorbs rounding errors, which would refuse the last request of a burst. */
@@ -28,10 +28,12 @@ interface Bucket {
   readonly requests: number;
   readonly windowMs: number;
   fullAtMs: number;
+  /** The requests that were admitted here, and that the other data planes have not been sent yet. */
   unreported: number;
 }
 
 export class RateLimiter {
+  // There are two maps, so that many callers cannot evict the bucket of a whole function (RB3).
   readonly #ofFunctions = new RecentMap<FunctionUid, Bucket>(2 * limits.functions);
   readonly #ofCallers = new RecentMap<string, Bucket>(limits.rateBuckets);
   #unreported: Bucket[] = [];
@@ -40,7 +42,9 @@ export class RateLimiter {
     return this.#ofFunctions.size + this.#ofCallers.size;
   }
 
-  /** Returns 0 if the request is admitted, and otherwise the time until the next one is. */
+  /**
+   * Counts a request. Returns 0 if it is admitted, and otherwise the milliseconds until a request will be.
+   */
   take(uid: FunctionUid, subject: string, limit: RateLimit, nowMs: number): number {
     const bucket = this.#bucket(uid, subject, limit);
     const stepMs = limit.windowMs / limit.requests;
@@ -73,7 +77,7 @@ export class RateLimiter {
     return usage.sort((a, b) => b.count - a.count).slice(0, limits.rateUsageRows);
   }
 
-  /** Finds or creates a bucket. A changed limit starts with a full one. */
+  /** Finds or creates a bucket. If the limit has changed, a new, full bucket replaces the old one. */
   #bucket(uid: FunctionUid, subject: string, { requests, windowMs }: RateLimit): Bucket {
     const key = subject === '' ? undefined : `${uid} ${subject}`;
     const known = key === undefined ? this.#ofFunctions.get(uid) : this.#ofCallers.get(key);

@@ -7,7 +7,10 @@ export class RecentMap<Key, Value> {
   #young = new Map<Key, Value>();
   #old = new Map<Key, Value>();
 
-  /** @param capacity the most entries; at least the half that was used last stays */
+  /**
+   * @param capacity the largest number of entries. The `capacity / 2` entries that were used last are never
+   * dropped.
+   */
   constructor(capacity: number) {
     this.#generationSize = Math.floor(capacity / 2);
   }

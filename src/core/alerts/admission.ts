@@ -1,6 +1,8 @@
 /**
- * Bounds the number of one receiver's alerts, for tracker.ts. The first problems (findings) get alerts of
- * their own. Beyond the limits, the others of each kind share one alert.
+ * Bounds the number of alerts that one receiver, such as a chat's webhook, gets. tracker.ts calls it. A
+ * finding is one problem of the cluster, and is identified by its kind and its subject, the thing that it
+ * concerns. The first findings get alerts of their own. Beyond the limits, the other findings of each kind
+ * share one alert.
  */
 import { limits } from '../../lib/limits.ts';
 import type { Finding } from '../model/cluster/upkeep.ts';
@@ -13,9 +15,10 @@ type Identity = Pick<Finding, 'kind' | 'subject'>;
 export const keyOf = ({ kind, subject }: Identity): string => `${kind}/${subject}`;
 
 /**
- * Returns the findings to track, by key. A problem never moves into or out of the shared alert, because that
- * would look like its end.
+ * Returns the findings to track, by key. A problem never moves into or out of the shared alert, because the
+ * receiver would take that for the end of the problem.
  * @param findings the present problems, with each key at most once
+ * @param tracked the alerts that exist already
  */
 export function admit(findings: readonly Finding[], tracked: readonly Identity[]): Map<string, Finding> {
   const keys = new Set(tracked.map(keyOf));
@@ -40,6 +43,11 @@ export function admit(findings: readonly Finding[], tracked: readonly Identity[]
   return admitted;
 }
 
+/**
+ * Builds the shared alert from one example, preferably a critical one. An alert is sent again when its
+ * `level` rises, so the level is the number of problems. A notice, which reports an event, gets the highest
+ * of their levels instead.
+ */
 function summaryOf(all: readonly [Finding, ...Finding[]]): Finding {
   const highest = all.reduce((best, one) => ((one.level ?? 0) > (best.level ?? 0) ? one : best));
   const example = all.find(({ severity }) => severity === 'critical') ?? highest;

@@ -13,6 +13,7 @@ export interface Payload {
   readonly body: string;
 }
 
+/** The facts of a message besides its alerts: the cluster's name, and the time of sending. */
 export interface Envelope {
   readonly cluster: string;
   readonly wallMs: number;
@@ -26,6 +27,7 @@ const SLACK_CHARS = 4_000;
  * The limit of a message to Discord (https://docs.discord.com/developers/resources/webhook#execute-webhook).
  */
 const DISCORD_CHARS = 2_000;
+/** Discord's flag for a message whose links get no previews. */
 const SUPPRESS_EMBEDS = 4;
 /**
  * The limit of a plain text, because ntfy turns a longer message into an attachment
@@ -98,6 +100,10 @@ function titleOf({ firing, resolved }: Message, { cluster }: Envelope): string {
 /** Returns an upper bound of the text's size in UTF-8, and so also of its number of characters. */
 const sizeOf = (text: string): number => text.length + 2 * (text.match(/[\u0080-\uffff]/g)?.length ?? 0);
 
+/**
+ * Returns the message as lines of text, of at most `most` bytes. Alerts that do not fit are counted in a last
+ * line.
+ */
 function textOf(
   message: Message,
   envelope: Envelope,
@@ -133,6 +139,8 @@ function forAlertmanager({ firing, resolved }: Message, { cluster, wallMs, valid
     startsAt: timeOf(Math.min(sinceMs, wallMs)),
     endsAt: timeOf(endsMs),
   });
+  // The severity is a label, so Alertmanager takes a warning that has become critical for a new alert. The
+  // earlier warning is therefore ended.
   const escalated = [...firing, ...resolved].filter(({ wasWarning }) => wasWarning);
   return [
     ...firing.map((alert) => posted(alert, wallMs + validMs)),

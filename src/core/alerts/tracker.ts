@@ -4,6 +4,10 @@
  * findings. It sends the messages that `next` returns. The ledger is the replicated part of this state, from
  * which the next leader continues.
  *
+ * An alert is `pending` until its problem has lasted for the receiver's `afterMs`. It is then `due`, and
+ * `sent` after the delivery. A notice is an alert about an event, such as a dead letter: an asynchronous call
+ * that has failed for good. A receiver with the format `heartbeat` gets only an empty message at intervals.
+ *
  *   AL1  The caller stores the ledger before it sends a message, so the next leader repeats one whose
  *        delivery is uncertain.
  *   AL2  An alert ends only after it was absent for a while from observations that would have shown it.
@@ -20,18 +24,22 @@ import { admit, keyOf } from './admission.ts';
 /** The leader asks for the next message at this interval. */
 export const STEP_MS = 500;
 const HOUR_MS = 3_600_000;
+/** An alert that is still open is sent again after this time. */
 const REMINDER_MS = 24 * HOUR_MS;
 /**
- * A problem is stored after this long, and a new leader watches a stored one for as long before it trusts its
- * age.
+ * A pending alert enters the ledger once its problem has lasted this long. A new leader must itself see a
+ * stored problem for as long before the alert fires.
  */
 const CONFIRM_MS = 5_000;
 /** The longest wait for further changes, which often have the same cause. */
 const GATHER_MS = 10_000;
+/**
+ * How long a problem must be absent before its alert ends (AL2). The time doubles with the alert's `repeats`.
+ */
 const QUIET_MS = { first: limits.alertQuietMs, most: HOUR_MS } as const;
 /**
- * A problem that returns within this time is flapping. It also bounds the wait of one that keeps getting
- * worse.
+ * A problem that returns within this time is flapping, and its alert counts as a repeat. This is also the
+ * longest pause between the messages about a problem that keeps getting worse.
  */
 const MEMORY_MS = 6 * HOUR_MS;
 const RETRY_MS = { first: 1_000, most: limits.alertRetryMs } as const;
@@ -59,19 +67,26 @@ interface Track {
   alert: Alert;
   /** The problem as it was last observed, or undefined if the last observation lacked it. */
   finding?: Finding | undefined;
+  /** When this leader first observed the problem. */
   firstSeenMs?: number;
+  /** Since when the problem has been absent. */
   absentMs?: number | undefined;
+  /** Since when the problem has been worse than in the last message. */
   worseMs?: number | undefined;
 }
 
 export class AlertTracker {
   readonly #receiver: Pick<Receiver, 'format' | 'afterMs'>;
   readonly #tracks = new Map<string, Track>();
+  /** The alerts that have ended lately, by which flapping is recognized. */
   #ended: Ledger['ended'];
+  /** When the budget of messages is full again (AL4). Each message moves this time further ahead. */
   #refilledMs: number;
+  /** The failure of the last delivery, with the time of the retry. */
   #failure: Failure | undefined;
   #observedMs: number;
   #deliveredMs = Number.NEGATIVE_INFINITY;
+  /** Since when due alerts have been waiting for further changes to share their message. */
   #gatheringMs: number | undefined;
 
   /**
@@ -216,6 +231,7 @@ export class AlertTracker {
     return hasBudget ? this.#messageOf(due) : undefined;
   }
 
+  /** Whether another alert will become due before `untilMs`, so that the message should wait for it. */
   #expectsMore(nowMs: number, untilMs: number): boolean {
     const isNear = (track: Track): boolean => track.alert.phase !== 'due' && this.#changeMs(track) <= untilMs;
     return nowMs < untilMs && [...this.#tracks.values()].some(isNear);
@@ -235,6 +251,7 @@ export class AlertTracker {
     };
   }
 
+  /** Call this when the message from {@link next} has reached the receiver. */
   delivered({ firing, resolved }: Message, nowMs: number): void {
     for (const alert of firing) {
       const track = this.#tracks.get(keyOf(alert));
@@ -281,7 +298,10 @@ export class AlertTracker {
 const isEscalated = (alert: Alert, { severity }: Finding): boolean =>
   alert.severity === 'warning' && severity === 'critical';
 
-/** The severity of an open alert never falls, because it is part of the alert's identity in Alertmanager. */
+/**
+ * Returns the alert with the facts of a newer finding. Once the alert has fired, its severity never falls,
+ * because that is part of its identity in Alertmanager.
+ */
 function updated(alert: Alert, finding: Finding): Alert {
   const next = { ...alert, ...finding, relearnMs: alert.relearnMs };
   if (alert.phase === 'pending') return next;

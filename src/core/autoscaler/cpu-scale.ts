@@ -3,6 +3,9 @@
  * (cpu-use.ts). A single-threaded server fills one core long before it has the default target of 70 open
  * requests, so the load alone would leave all other cores idle.
  *
+ * A revision's scale is its number of sandboxes. The stable window is the period over which the autoscaler
+ * averages the load.
+ *
  *   BC1  A revision gets a further sandbox when, for several seconds, its sandboxes each use about one core,
  *        have several requests open, and respond. One long request, work without requests and a page load
  *        cause none.
@@ -17,7 +20,9 @@ import { ScaleDownDelay } from './scale-down-delay.ts';
  */
 const ONE_CORE = { least: 0.8, most: 1.5 } as const;
 const SEVERAL_REQUESTS = 3;
-/** How long the evidence must last (BC1). This covers a whole report of a worker. */
+/**
+ * How long the conditions of BC1 must last. Workers report CPU use at intervals, and this covers a whole one.
+ */
 const LASTING_MS = 5_000;
 /**
  * The revision keeps one sandbox for this much CPU (BC2). It is well below `ONE_CORE.least`, so that a
@@ -38,14 +43,16 @@ export interface CpuUse {
 
 export class CpuScale {
   readonly #delay = new ScaleDownDelay();
-  /** When the evidence of BC1 began. */
+  /** When the conditions of BC1 began to apply, and the count of ended requests at that time. */
   #since: { readonly atMs: number; readonly ended: number } | undefined;
   /** The last result. */
   scale = 0;
 
   /**
    * Returns the scale that the CPU use needs.
-   * @param hasFreeCore is called only if a further sandbox is needed
+   * @param windowMs the stable window
+   * @param hasFreeCore returns whether a core is free for a further sandbox. It is called only if one is
+   * needed
    */
   decide(nowMs: number, use: CpuUse, windowMs: number, hasFreeCore: () => boolean): number {
     const { cores, ready, starting, load } = use;
@@ -55,6 +62,7 @@ export class CpuScale {
     return this.scale;
   }
 
+  /** Whether the conditions of BC1 have lasted long enough for a further sandbox. */
   #isSaturated(nowMs: number, { cores, ready, starting, load, ended }: CpuUse): boolean {
     const isFull = cores / ready >= ONE_CORE.least && cores / ready <= ONE_CORE.most;
     const isSo = isFull && starting === 0 && load >= SEVERAL_REQUESTS * ready;

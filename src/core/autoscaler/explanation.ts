@@ -1,9 +1,16 @@
 /**
- * Explains why a revision has its scale: the measured load, and the bound (limit) that changed the result.
- * The autoscaler returns an `Explanation` with each decision, and the leader shows its text to users
- * (views/reason.ts). kpa.ts describes the stable window and panic.
+ * Explains why a revision has its scale, which is its number of sandboxes: the measured load, and the bound
+ * (limit) that changed the result. The autoscaler returns an `Explanation` with each decision, and the leader
+ * shows its text to users (views/reason.ts).
+ *
+ * The load is the number of concurrent requests. Usually its average over a long period, the stable window,
+ * decides. During a burst the autoscaler is in panic mode, in which a short panic window counts too (kpa.ts).
  */
 
+/**
+ * The limit that changed a scale. `activation` is the smallest scale above zero, and `watching` means that
+ * the load has not been observed for a whole stable window yet. {@link explainBound} describes the others.
+ */
 export type BoundKind =
   'activation' | 'rate-up' | 'rate-down' | 'delay' | 'watching' | 'last-sandbox' | 'min' | 'max';
 
@@ -27,7 +34,10 @@ export interface Explanation {
   readonly wanted: number;
   /** The end of panic mode. It is undefined if the stable window decides. */
   readonly panicUntilMs: number | undefined;
-  /** The room beyond the load and the burst capacity. Below zero, the present load counts at once. */
+  /**
+   * The requests that the ready sandboxes have room for, beyond the load and the reserve that the setting
+   * `burstCapacity` asks for. If this is negative, a rise of the load counts at once, without averaging.
+   */
   readonly excessBurst: number;
   /** The limit that changed the result, if one did. */
   readonly bound: Bound | undefined;

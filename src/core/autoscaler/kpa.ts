@@ -4,6 +4,10 @@
  * Usually the average over the stable window decides. Panic is the mode for a burst, in which the short panic
  * window counts too.
  *
+ * The load is a revision's number of concurrent requests, and the scale is its number of sandboxes. The rates
+ * are the settings `maxScaleUpRate` and `maxScaleDownRate`. The burst capacity is the room for further
+ * requests that the revision asks to have in reserve.
+ *
  *   KP1  Panic begins when the panic window wants the threshold times the ready sandboxes, and ends a whole
  *        stable window after it last did. While it lasts, the scale never falls. With a concurrency limit,
  *        panic also begins when there are more requests than all sandboxes may take, because such a request
@@ -25,6 +29,7 @@ export interface ScaledSpec {
   readonly routing: Pick<RoutingSpec, 'concurrency'>;
 }
 
+/** The average load over the stable window and over the panic window, and the present load. */
 export interface Averages {
   readonly stable: number;
   readonly panic: number;
@@ -45,6 +50,7 @@ export interface Capacity {
 }
 
 export interface KpaDecision {
+  /** The scale after the rates, the activation scale and panic have been applied. */
   readonly desired: number;
   /** The scale by load alone, before any limit. */
   readonly wanted: number;
@@ -52,13 +58,17 @@ export interface KpaDecision {
   readonly panicLoad: number;
   readonly panicUntilMs: number | undefined;
   readonly excessBurst: number;
+  /** The limit that made `desired` differ from `wanted`, if one did. */
   readonly bound: Bound | undefined;
 }
 
 export class Kpa {
+  /** When the load last reached the panic threshold, or undefined outside panic. */
   #panicFromMs: number | undefined;
+  /** The highest scale of the present panic. */
   #panicScale = 0;
   #cycleFromMs: number = Number.NEGATIVE_INFINITY;
+  /** The sandboxes that were ready when the present cycle began (KP2). */
   #cycleReady = 0;
 
   get panics(): boolean {
@@ -70,6 +80,7 @@ export class Kpa {
     const { target, total } = capacityOf(spec);
     const excessBurst = excessBurstOf(scaling.burstCapacity, scale.ready * total, averages.panic);
     const isFull = exceedsLimit(spec.routing.concurrency, averages.present, scale);
+    // When requests may have to wait, a rise of the load counts at once, without waiting for the average.
     const countsAtOnce = isFull || scale.ready === 0 || excessBurst < 0;
     const panicLoad = countsAtOnce ? Math.max(averages.panic, averages.present) : averages.panic;
     // A request that just came hardly moves an average, and needs a sandbox all the same.
@@ -101,14 +112,17 @@ export class Kpa {
   }
 
   /**
-   * After a decision without load, whether the next cycle has the same limits, and the averages no longer
-   * prolong a panic.
+   * Whether further decisions without load may be skipped. That is so if the last decision did not prolong a
+   * panic, and the next cycle has the same rate limits as this one.
    */
   isSteady(nowMs: number, ready: number): boolean {
     return this.#panicFromMs !== nowMs && Math.max(1, this.#cycleReady) === Math.max(1, ready);
   }
 
-  /** Begins the cycles that decisions at this interval would have begun. */
+  /**
+   * Catches up on skipped decisions. It moves the start of the cycle to where decisions every `everyMs`
+   * between `fromMs` and `toMs` would have left it.
+   */
   skip(fromMs: number, toMs: number, everyMs: number): void {
     const nextMs = fromMs + Math.ceil((this.#cycleFromMs + CYCLE_MS - fromMs) / everyMs) * everyMs;
     if (nextMs <= toMs) this.#cycleFromMs = toMs - ((toMs - nextMs) % CYCLE_MS);
@@ -124,8 +138,8 @@ export class Kpa {
   }
 
   /**
-   * Raises the scale of a panic to sandboxes that existed when it began, and that this leader learned of
-   * later.
+   * During panic, raises the scale to this number of existing sandboxes. A new leader may learn of sandboxes
+   * only after the panic has begun, and the panic must not scale those down.
    */
   found(scale: number): void {
     if (this.panics) this.#panicScale = Math.max(this.#panicScale, scale);
@@ -138,7 +152,7 @@ export class Kpa {
     return this.panics ? undefined : { kind: 'rate-down', scale: desired };
   }
 
-  /** Applies the rates (KP2), and then the activation scale, below which there is only zero. */
+  /** Applies the rates (KP2), and then the activation scale, which is the smallest scale other than zero. */
   #limited(wanted: number, scaling: ScalingSpec, { ready, starting }: CurrentScale): number {
     const current = ready + starting;
     const most = Math.max(current, Math.ceil(Math.max(1, this.#cycleReady) * scaling.maxScaleUpRate));

@@ -8,6 +8,7 @@ import { limits } from '../../lib/limits.ts';
 interface Step {
   /** When this scale was last wanted. */
   atMs: number;
+  /** When the step was created. */
   readonly sinceMs: number;
   readonly desired: number;
 }
@@ -28,7 +29,8 @@ export class ScaleDownDelay {
     for (let last = steps.at(-1); last !== undefined && last.desired <= desired; last = steps.at(-1))
       steps.pop();
     const last = steps.at(-1);
-    // Steps that are closer than this are merged into the higher one, whose delay gets longer, never shorter.
+    // To bound the number of steps, a lower scale that follows soon after the last step gets none of its own.
+    // It prolongs that higher step instead, so a scale-down may come later, but never earlier.
     if (last !== undefined && nowMs - last.sinceMs < delayMs / limits.delaySteps) last.atMs = nowMs;
     else steps.push({ atMs: nowMs, sinceMs: nowMs, desired });
     let expired = 0;

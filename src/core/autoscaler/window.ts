@@ -84,7 +84,7 @@ export class ConcurrencyWindow {
     this.#load = load;
   }
 
-  /** Call this before averages are read. */
+  /** Moves the window to the present time. Call this before averages are read. */
   advance(nowMs: number): void {
     if (Number.isNaN(this.#first) || nowMs <= this.#atMs) return;
     const open = Math.floor(nowMs / this.#bucketMs);
@@ -121,6 +121,7 @@ export class ConcurrencyWindow {
     this.#closed[bucket % this.#stableBuckets] = mean;
   }
 
+  /** Computes the sums of both windows, and frees the buckets if all are zero (WN2). */
   #addUp(): void {
     this.#stableSum = 0;
     this.#panicSum = 0;

@@ -19,6 +19,9 @@ export interface BackupObject extends StoredObject {
 }
 
 type Place = Pick<BucketPlace, 'bucket' | 'prefix'>;
+/**
+ * This cluster's id as an owner, and the keys of the backups that it has begun to write but has not verified.
+ */
 type Ownership = Pick<BackupProgress, 'owner' | 'unverified'>;
 
 const NAME = /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([\da-f]{16})\.backup$/;
@@ -42,8 +45,8 @@ export function backupsAmong(objects: readonly StoredObject[], place: Place): Ba
 }
 
 /**
- * Names the next backup. It sorts after the owner's other backups even if a clock was wrong, so it replaces
- * none, and is deleted last.
+ * Names the next backup. Its time is later than that of the owner's other backups, even if a clock was wrong.
+ * So it overwrites none of them, and is the last to be deleted.
  */
 export function nextBackup(
   place: Place,

@@ -1,6 +1,9 @@
 /**
  * Decides when a scheduled backup is due, when a failed one is repeated, and when one is overdue. The leader
  * calls it (scheduled-backups.ts) with the schedule's timetable and the replicated progress.
+ *
+ * A timetable gives the next scheduled time after a given one. In the progress, `coveredMs` is the time up to
+ * which the scheduled backups are done, and `running` marks a backup that was begun and has not ended.
  */
 import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
 import type { BackupProgress, Failure } from '../model/cluster/upkeep.ts';
@@ -28,6 +31,10 @@ export function dueMs(
   return failure?.retryMs ?? timetable.after(coveredMs);
 }
 
+/**
+ * Returns the record of a failed backup. The pause before the retry doubles, but ends at the next scheduled
+ * time.
+ */
 export function afterFailure(
   timetable: Timetable,
   before: Failure | undefined,
@@ -39,5 +46,6 @@ export function afterFailure(
   return { count, reason, retryMs: Math.min(wallMs + backoffMs, timetable.after(wallMs)) };
 }
 
+/** Whether a scheduled time has passed more than an hour ago without a backup. */
 export const isOverdue = (timetable: Timetable, { coveredMs }: BackupProgress, wallMs: number): boolean =>
   wallMs > timetable.after(coveredMs) + HOUR_MS;

@@ -3,6 +3,9 @@
  * function's share of the queue (shares.ts) without asking the leader. It uses the leader's last counts, plus
  * the calls that were accepted here and that those counts do not include yet. So calls that other data planes
  * accept at the same moment may exceed a limit.
+ *
+ * The queue is a NATS stream with a numbered record for each state of a call. A backlog is the open calls,
+ * those that have not ended, of a function or of the cluster.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -12,12 +15,13 @@ import { NO_USE, openLimit, plus, refusalOf, type Use } from './shares.ts';
 import { Uncounted, type Admitted } from './uncounted.ts';
 
 /**
- * Without a leader no counts arrive, and each data plane would fill a whole share. So up to this many others
- * are taken to accept as much as this one. A higher number would refuse a burst at one data plane of a large
- * cluster.
+ * Without a leader no counts arrive, and each data plane would fill a function's whole share by itself. So a
+ * data plane assumes that up to this many others have accepted as many calls as it has. A higher number would
+ * refuse a burst that arrives at one data plane of a large cluster.
  */
 const OTHERS_ASSUMED = 3;
 
+/** The function for which a call is submitted. */
 export interface Applicant {
   readonly uid: FunctionUid;
   readonly name: string;
@@ -33,12 +37,14 @@ export class Admission {
     dataPlanes: 1,
     crowded: [],
   };
+  /** The use of the functions that the leader lists: those with many calls, or near their limit. */
   #crowded = new Map<FunctionUid, Use>();
   readonly #uncounted = new Uncounted();
 
+  /** Call this with new counts from the leader. They include the records up to the number `backlogs.seq`. */
   counted(backlogs: Backlogs): void {
-    // A lower number is from a stream that has replaced the one with these calls, so all of them are
-    // released.
+    // If the number has fallen, the stream has been replaced by a new one. The leader will never count the
+    // calls that were stored in the old stream, so this data plane stops counting them too.
     const seq = backlogs.seq < this.#backlogs.seq ? Number.MAX_SAFE_INTEGER : backlogs.seq;
     this.#backlogs = backlogs;
     this.#crowded = new Map(backlogs.crowded.map((crowded) => [crowded.uid, crowded]));
@@ -75,6 +81,7 @@ export class Admission {
     return this.#uncounted.admit(fn, bytes);
   }
 
+  /** Call this when the call's record has been stored under the number `seq`. */
   stored(call: Admitted, seq: number): void {
     call.seq = seq;
     if (seq <= this.#backlogs.seq) this.release(call);

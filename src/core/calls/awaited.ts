@@ -24,7 +24,10 @@ export class AwaitedCalls {
     if (!this.#isOpen(id)) this.#unknown.set(id, seq);
   }
 
-  /** Call this when the index has all records up to here. A call that it still lacks has then ended. */
+  /**
+   * Call this when the scheduler's index has all records up to the number `lastSeq`. If the index still lacks
+   * a call that was open in one of those records, that call has ended.
+   */
   followed(lastSeq: number): void {
     for (const [id, seq] of this.#unknown) {
       if (seq > lastSeq) continue;
@@ -33,7 +36,7 @@ export class AwaitedCalls {
     }
   }
 
-  /** Adds a notice to the next orders of the data planes that wait. */
+  /** Notes the call's end for the leader's next message to each data plane that waits for it. */
   ended(id: CallId): void {
     for (const runner of this.#runners.get(id) ?? []) runner.ended.push(id);
     this.#runners.delete(id);

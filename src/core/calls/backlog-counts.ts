@@ -1,8 +1,8 @@
 /**
- * Chooses the counts of open asynchronous calls that the leader sends to data planes, which admit new calls
- * by them (admission.ts). Only crowded functions are listed: those that use much of the queue, or are near
- * their limit. The counts go out with each periodic roll call of scheduler.ts, and at once if a limit is
- * near.
+ * Chooses the counts of open (not yet ended) asynchronous calls that the leader sends to data planes, which
+ * admit new calls by them (admission.ts). Only crowded functions are listed: those that use much of the
+ * queue, or are near their limit. The counts go out with scheduler.ts's periodic message to the data planes,
+ * and at once if a limit is near.
  */
 import type { FunctionUid } from '../../lib/ids.ts';
 import type { Backlogs, CrowdedFunction } from '../model/call.ts';
@@ -14,10 +14,11 @@ const NEAR_CALLS = 10_000;
 /** They also receive them each time that the records of open calls have grown by this part of their limit. */
 const BYTES_STEP = 1 / 64;
 /**
- * A function with fewer calls, and less than a step of the free bytes, is not listed unless it is near its
+ * A function is listed if it has this many calls, or more than `BYTES_STEP` of the free bytes, or is near its
  * limit.
  */
 const MANY_CALLS = 1_000;
+/** Once this many functions are listed, one that is merely near its limit is not added. */
 const MAX_CROWDED = 2_000;
 
 export class BacklogCounts {
@@ -45,6 +46,7 @@ export class BacklogCounts {
     else if (isLarge || this.#crowded.size < MAX_CROWDED) this.#crowded.add(uid);
   }
 
+  /** Returns whether the counts must be sent at once, and resets that. */
   takeIsUrgent(): boolean {
     const isUrgent = this.#isUrgent;
     this.#isUrgent = false;

@@ -46,7 +46,8 @@ export class KeptRecords implements Use {
   }
 
   /**
-   * Returns the last of the oldest records that must go for the rest to be within `most`, or 0 if none must.
+   * Finds how many of the oldest records must be removed for the rest to be within `most`. Returns the `seq`
+   * of the newest of those, or 0 if none must be removed.
    */
   lastAbove(most: Use): number {
     let at = 0;
@@ -63,6 +64,7 @@ export class KeptRecords implements Use {
     return this.#seqs.slice(0, at);
   }
 
+  /** Returns how many records have a number up to `seq`. */
   countUntil(seq: number): number {
     let [low, high] = [0, this.#seqs.length];
     while (low < high) {

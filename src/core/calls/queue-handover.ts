@@ -14,9 +14,17 @@
 import { limits } from '../../lib/limits.ts';
 import { majorityOf } from '../raft/membership.ts';
 
-/** A response is late if it comes this long after the first one of its round. */
+/**
+ * A response is late if it comes this long after the first one of its round. `busy` applies to a stream that
+ * stores many records a second, whose leader may take longer (QH3).
+ */
 const LATE_MS = { usual: 100, busy: 500 } as const;
+/** The stream's leader counts as slow if it is late in this share of the rounds. */
 const SICK_SHARE = 0.25;
+/**
+ * A follower counts as prompt if the stream's leader is late this many times as often, or if it is rarely
+ * late.
+ */
 const MUCH_WORSE = 4;
 const BUSY_RECORDS_PER_SECOND = 100;
 /** The wait after a request that has not moved the leadership. */
@@ -53,6 +61,7 @@ function isLate(server: string, { responseMs }: HealthRound, lateMs: number): bo
   return ms === undefined || ms >= Math.min(...responseMs.values()) + lateMs;
 }
 
+/** Returns the handover to request, or undefined if the stream should keep its leader. */
 export function queueHandover(survey: QueueSurvey): QueueHandover | undefined {
   const { leader, followers, silent, rounds, recordsPerSecond } = survey;
   const lateMs = recordsPerSecond < BUSY_RECORDS_PER_SECOND ? LATE_MS.usual : LATE_MS.busy;
@@ -63,7 +72,8 @@ export function queueHandover(survey: QueueSurvey): QueueHandover | undefined {
   );
   if (prompt.length < majorityOf(followers.length + 1)) return undefined;
   const current = prompt.filter((server) => !silent.includes(server));
-  // Only this server is known to reach the others.
+  // If the stream's leader gets no messages from a prompt follower, their link is broken. The new leader is
+  // then the server through which the survey was made, because only that one is known to reach the others.
   const near = current.find((server) => rounds.every(({ through }) => through === server));
   const missed = prompt.find((server) => silent.includes(server));
   if (near !== undefined && missed !== undefined)
@@ -77,7 +87,7 @@ export function queueHandover(survey: QueueSurvey): QueueHandover | undefined {
     : undefined;
 }
 
-/** Allows one handover in `limits.handoverPauseMs`. */
+/** Allows one handover in `limits.handoverPauseMs`. A request that had no effect may be repeated sooner. */
 export class QueueHandoverPace {
   #last = { from: '', atMs: Number.NEGATIVE_INFINITY };
 

@@ -20,9 +20,13 @@
 export interface QueueView {
   /** The servers that have just responded, with JetStream enabled. */
   readonly up: readonly string[];
+  /** The leader of JetStream's own Raft group, whose servers are `members`. */
   readonly leader: string | undefined;
   readonly members: readonly string[];
-  /** A majority of the members, unless it was lowered. */
+  /**
+   * The number of servers that JetStream needs for a decision: a majority of the members, unless it was
+   * lowered.
+   */
   readonly quorum: number;
   /** The stream, or undefined if there is none. A string is the reason why its state is unknown. */
   readonly stream: StreamView | string | undefined;
@@ -32,6 +36,7 @@ export interface StreamView {
   readonly leader: string | undefined;
   /** The configured number of copies. */
   readonly copies: number;
+  /** The servers that have a copy of the stream. */
   readonly holders: readonly string[];
   /** This is set while JetStream changes the holders. `to` is empty until it has chosen them. */
   readonly move: { readonly to: readonly string[]; readonly status: string } | undefined;
@@ -116,6 +121,7 @@ function forcedStep(
   return isLed && isStuck && server !== undefined ? { kind: 'remove', server } : undefined;
 }
 
+/** Returns the next step towards the removal of an unwanted server. */
 function removal(
   server: string,
   { up, leader, members }: QueueView,

@@ -8,7 +8,9 @@ import { limits } from '../../lib/limits.ts';
 import type { CallHead, CallId, CallRef } from '../model/call.ts';
 import { Heap } from './heap.ts';
 
+/** A call that has not ended. */
 export interface OpenCall {
+  /** The call's latest record in the store, without the request's body. */
   readonly head: CallHead;
   /** The number of the call's first record that this leader received. */
   readonly firstSeq: number;
@@ -42,7 +44,7 @@ export class CallQueue {
   readonly active: Set<OpenCall> = new Set();
   activeBytes = 0;
   running = 0;
-  /** Nothing is assigned before this time. */
+  /** No call of this function is assigned before this time. It is set when a data plane has dropped one. */
   restsUntilMs = 0;
   /** The time by which the queue is ordered among the scheduler's timers. */
   wakeMs = 0;
@@ -54,8 +56,9 @@ export class CallQueue {
   }
 
   /**
-   * Returns the waiting call to assign next. A call that found no capacity is due again after a pause. If
-   * calls run one at a time, it keeps its place meanwhile, so that only a call with an error is overtaken.
+   * Returns the waiting call to assign next, which is usually the one that is due first. A call that found no
+   * free sandbox is due again after a pause. If the function's calls run one at a time, such a call stays
+   * first during that pause, so later calls overtake only a call that has failed.
    */
   next(concurrency: number): OpenCall | undefined {
     const oldest = this.byAge.first;
@@ -81,12 +84,17 @@ export class Runner {
   isLive = false;
   hasAnswered = false;
   isStopping = false;
+  /** The number of roll calls since its last reply. */
   silentRounds = 0;
-  /** This field and the following ones collect its next orders. */
+  /**
+   * The fields from here on collect the next orders: calls to run, calls to abort, calls to return unless
+   * they have begun, and ended calls that callers wait for.
+   */
   assigned: CallRef[] = [];
   aborted: CallId[] = [];
   withdrawn: CallId[] = [];
   ended: CallId[] = [];
+  /** The number of the roll call to send with the next orders, or 0 for none. */
   round = 0;
 
   constructor(id: DataPlaneId) {

@@ -18,8 +18,9 @@ export class QuotaUsage {
   #rows: readonly Row[] = [];
   #limited: readonly Row[] = [];
   /**
-   * The functions with open calls, as counted. They keep their rows after a deletion, until their calls are
-   * canceled.
+   * The bytes that were counted for each function with open calls, and the quotas in which they were counted.
+   * The quotas are stored here because a deleted function has no name by which to find them, and its calls
+   * count until they are canceled.
    */
   readonly #accounts = new Map<FunctionUid, { readonly rows: readonly Row[]; bytes: number }>();
 
@@ -42,6 +43,7 @@ export class QuotaUsage {
     return this.#limited.length === 0 ? undefined : (this.#accounts.get(uid)?.rows ?? this.#rowsOf(uid));
   }
 
+  /** Replaces the quotas, and counts all open calls again. */
   set(quotas: readonly Quota[]): void {
     this.#rows = quotas.map(({ prefix, limits }) => ({
       prefix,

@@ -4,6 +4,10 @@
  * is soft state, which each leader builds from those records. A data plane begins an assigned call by writing
  * its next record. In a roll call, the leader asks each data plane which calls it has.
  *
+ * A call is open until it has ended. A head is a call's record without the body, and `seq` is the record's
+ * number in the store. A runner is a data plane that runs calls, and orders are the leader's next message to
+ * it.
+ *
  * Times are wall-clock milliseconds, because due times are stored. Silence is counted in roll calls instead.
  *
  *   CS1  An assignment names a record, and a data plane begins only from that record. So no assignment, even
@@ -76,8 +80,9 @@ export class CallScheduler {
   #seq = 0;
   #round = 0;
   /**
-   * Whether the calls that the previous leader assigned are known. Nothing is assigned before, or CS4 could
-   * be broken.
+   * Whether the data planes have reported the calls that the previous leader assigned to them, or have had
+   * two roll calls to do so. Until then nothing is assigned, because a function could exceed its concurrency
+   * (CS4).
    */
   #knowsRunners = false;
 
@@ -139,6 +144,7 @@ export class CallScheduler {
     const known = this.#calls.get(head.id);
     if (known !== undefined && known.head.seq >= head.seq) return;
     const runner = known?.runner;
+    // The runner must abort a call that was canceled, or that another data plane has begun.
     const isTaken = head.state === 'cancelled' || (head.state === 'running' && head.holder !== runner?.id);
     if (isTaken) runner?.aborted.push(head.id);
     if (!isOpen(head)) return this.forget(head.id);
@@ -177,6 +183,7 @@ export class CallScheduler {
     this.#timers.delete(queue);
   }
 
+  /** Pauses or resumes a function's calls. A pause also takes back the assigned calls that have not begun. */
   setPaused(uid: FunctionUid, isPaused: boolean): void {
     if (isPaused) this.#paused.add(uid);
     else this.#paused.delete(uid);
@@ -222,6 +229,9 @@ export class CallScheduler {
     }
   }
 
+  /**
+   * Applies a data plane's report. `report.round` is the roll call that it answers, or 0 if it answers none.
+   */
   report(from: DataPlaneId, report: CallsReport, nowMs: number): void {
     const runner = this.#runner(from);
     runner.isStopping = report.isStopping;
@@ -241,6 +251,10 @@ export class CallScheduler {
     this.#knowsRunners ||= [...this.#runners.values()].every(({ hasAnswered }) => hasAnswered);
   }
 
+  /**
+   * Compares the calls that a runner reports with those assigned to it. A missing call waits again, an
+   * unassigned one is given to the runner, and any other that is not the runner's is aborted there.
+   */
   #reconcile(runner: Runner, present: ReadonlySet<CallId>): void {
     for (const call of runner.calls) {
       call.misses = present.has(call.head.id) ? 0 : call.misses + 1;
@@ -254,6 +268,7 @@ export class CallScheduler {
     }
   }
 
+  /** Assigns the calls that are due, and returns the messages to send to the data planes. */
   takeOrders(nowMs: number): [to: DataPlaneId, orders: Orders][] {
     for (
       let queue = this.#timers.first;
@@ -333,6 +348,7 @@ export class CallScheduler {
     queue.activeBytes += head.bytes;
   }
 
+  /** Takes the call from its runner, or out of the waiting calls. */
   #lift(call: OpenCall): void {
     const { queue, runner, head } = call;
     this.#turns.add(queue);

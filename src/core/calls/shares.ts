@@ -3,6 +3,10 @@
  * (docs/operate/repairs.md#a-full-queue). The leader and the data planes check new calls by these rules. A
  * call is open until it has ended, and its record is then stored for a while as a result or a dead letter.
  *
+ * The queue is stored in a NATS stream of limited size. A dead letter is a call that has failed for good. A
+ * backlog is the open calls of a function or of the cluster. A quota limits all functions whose names begin
+ * with its prefix. A holder is one function's results, or its dead letters.
+ *
  *   QS1  The open calls of a function take at most as much as stays free, in calls and in bytes. So one
  *        function gets half, and the next half of the rest. No room is reserved per function, and no accepted
  *        call is removed.
@@ -38,7 +42,9 @@ const MIB = 1_048_576;
  */
 const OPEN_PART = limits.openCallsPercent / 100;
 const KEPT_PART = { least: limits.keptCallsPercent / 200, withOpen: limits.keptCallsPercent / 100 } as const;
-/** The last places of the cluster's backlog go to functions with fewer open calls than this. */
+/**
+ * A function may have this many open calls even beyond its share, as long as the cluster has room for them.
+ */
 const FEW_CALLS = 8;
 /** A function that sets `async.maxBacklog` may take this many times as many places as stay free. */
 const SET_BACKLOG_RATIO = 9;
@@ -50,6 +56,7 @@ const QUOTA_RATIO = 9;
 /** The smallest stream that can be configured. */
 const LEAST_MIB = 64;
 
+/** Returns the limit for the open calls of all functions together. */
 export const openLimit = (maxCalls: number, streamBytes: number): Use => ({
   calls: maxCalls,
   bytes: streamBytes * OPEN_PART,

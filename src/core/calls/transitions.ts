@@ -3,6 +3,10 @@
  * `waiting`, then `running` on a data plane, and then waits for a retry or ends. One that fails for good is a
  * dead letter. Data planes and the leader write each result by compare-and-set against the record that it was
  * derived from, so of two competing writers only one succeeds.
+ *
+ * `CallHead` is a record without the body. In it, `holder` is the data plane that runs the call, `losses`
+ * counts the attempts that were lost with their data plane, and `leftovers` are the numbers of earlier
+ * records that are to be removed.
  */
 import type { DataPlaneId, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -79,7 +83,8 @@ export function submitted(
 }
 
 /**
- * Counts the loss of an attempt, if the call is running. Such a call is assigned again only after that loss.
+ * Counts a lost attempt, if the record says that the call is running. The leader assigns a running call again
+ * only if its data plane has lost it.
  */
 function afterLoss(head: CallHead): CallHead {
   if (head.state !== 'running') return head;
@@ -108,6 +113,10 @@ export function withAttempt(
   return { ...head, history: [...head.history, attempt].slice(-limits.callHistory) };
 }
 
+/**
+ * Returns the record after an attempt: the call has succeeded, waits for a retry, or has failed for good.
+ * `time.fraction` is a random number from 0 to 1 for the jitter.
+ */
 export function afterAttempt(
   head: CallHead,
   outcome: AttemptOutcome,
@@ -144,8 +153,9 @@ export function afterAttempt(
 }
 
 /**
- * Postpones a trigger's call whose code has no traffic. The pause grows with the call's age, and uses no
- * attempt.
+ * Postpones a call that a trigger has made, while only revisions from before that trigger have traffic. The
+ * pause grows with the call's age, and uses no attempt.
+ * @param since the number of the revision that came with the trigger
  */
 export function postponed(head: CallHead, since: number, nowMs: number): CallHead {
   const pauseMs = Math.min(Math.max(CAPACITY_PAUSE_MS, nowMs - head.firstDueMs), MAX_POSTPONED_MS);
@@ -179,7 +189,7 @@ export function tooLarge(head: CallHead, error: string, policy: AsyncPolicy, now
   return { ...ended({ ...head, status: 413, error }, 'failed', policy, nowMs), leftovers: [] };
 }
 
-/** Whether the call is such a dead letter. No other call has a status without an attempt. */
+/** Whether {@link tooLarge} has made this record. No other call has a status without an attempt. */
 export const isTooLarge = ({ status, attempts }: CallHead): boolean => status === 413 && attempts === 0;
 
 export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, nowMs: number): CallHead {
@@ -187,7 +197,8 @@ export function cancelled(head: CallHead, error: string, policy: AsyncPolicy, no
 }
 
 /**
- * Opens a dead letter again, with all its attempts and its whole age. The numbers of its attempts continue.
+ * Opens a dead letter again. Its limits on failures and on age start anew, but the numbers of its attempts
+ * continue.
  */
 export function retried(head: CallHead, nowMs: number): CallHead {
   const open = { firstDueMs: nowMs, dueMs: nowMs, failures: 0, endedMs: 0, keptUntilMs: 0, next: '' };
@@ -220,8 +231,9 @@ export const isExpired = ({ keptUntilMs }: CallHead, nowMs: number): boolean =>
   keptUntilMs > 0 && keptUntilMs <= nowMs;
 
 /**
- * Whether a submit with this call's idempotency key makes a new call. The submit that made it may still be
- * repeating its write.
+ * Whether a submission with this call's idempotency key makes a new call, because this one was canceled or
+ * has expired. The submission that created a canceled call may still be repeating its write, and must not
+ * create it again. It is recognized by its time, `submitMs`.
  */
 export const hasFreedKey = (head: CallHead, submitMs: number): boolean =>
   (head.state === 'cancelled' && head.createdMs !== submitMs) || isExpired(head, submitMs);

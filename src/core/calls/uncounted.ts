@@ -17,6 +17,7 @@ export function recordBytesOf({ target, headers, body }: Omit<CallRequest, 'addr
   return RECORD_OVERHEAD_BYTES + target.length + headerBytes + body.length;
 }
 
+/** A call that has been admitted, and that the leader's index does not have yet. */
 export interface Admitted extends Use {
   readonly uid: FunctionUid;
   readonly name: string;
@@ -34,7 +35,9 @@ export class Uncounted {
     return this.#uses.get(uid) ?? NO_USE;
   }
 
-  /** Returns the quota with these calls added to its use. */
+  /**
+   * Returns a quota, which limits the functions with one prefix, with their uncounted calls added to its use.
+   */
   addedTo(quota: QueueQuota): QueueQuota {
     let { bytes } = quota;
     for (const [uid, name] of this.#names) if (reaches(quota, name)) bytes += this.of(uid).bytes;

@@ -11,8 +11,8 @@ import { fairLevel, NO_USE, plus, type Use } from './shares.ts';
 import { storedForMs } from './transitions.ts';
 
 /**
- * The kinds of ended calls. Each counts as a holder of its own, so a flood of results evicts no dead letters.
- * Results include canceled calls.
+ * The kinds of ended calls. Results include canceled calls. An eviction treats each kind of each function as
+ * a holder of its own, and takes from the largest holders. So a flood of results evicts no dead letters.
  */
 export const KEPT_KINDS = ['results', 'deadLetters'] as const;
 export type KeptKind = (typeof KEPT_KINDS)[number];
@@ -27,6 +27,7 @@ interface Kept extends Readonly<Record<KeptKind, KeptRecords>> {
   lastFailedMs: number;
 }
 
+/** An order to remove one function's records of one kind, up to the record with the number `untilSeq`. */
 export interface Eviction {
   readonly uid: FunctionUid;
   readonly name: FunctionName;
@@ -35,8 +36,9 @@ export interface Eviction {
 }
 
 /**
- * Returns the function that an open call counts for. A call with an outcome counts for the function that
- * began its chain, so that a flood does not use up the share of a common `onFailure`.
+ * Returns the function that an open call counts for. The end of a call may cause a call to the function named
+ * in `onSuccess` or `onFailure`. Such a call counts for the function that began the chain, so that one
+ * function's failures cannot use up the share of an `onFailure` that others use too.
  */
 export const accountOf = ({ id, origin }: CallHead): FunctionUid => origin ?? uidOfCall(id);
 
@@ -89,7 +91,8 @@ export class QueueUsage {
   countKept(head: CallHead): void {
     const { id, name, seq, state, leftovers } = head;
     const uid = uidOfCall(id);
-    // The record of a dead letter is removed when it is retried.
+    // `leftovers` lists the call's earlier records, which are being removed. An ended call usually has one,
+    // its last open record. Any further one means that the call was a dead letter and has been retried.
     if (leftovers.length > (isOpen(head) ? 0 : 1))
       this.#change(uid, 'deadLetters', (records) => leftovers.forEach((left) => records.delete(left)));
     if (isOpen(head)) return;

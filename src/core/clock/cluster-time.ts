@@ -13,8 +13,9 @@
 import { limits } from '../../lib/limits.ts';
 
 /**
- * Clocks agree within this time. It is far more than the delay of a message, and less than the tolerance for
- * JWTs and vouchers.
+ * Two clocks agree if they differ by at most this time. It is far more than the delay of a message, and less
+ * than the tolerance with which the times of JWTs and of baton's own signed credentials (vouchers) are
+ * checked.
  */
 export const MAX_SKEW_MS: number = limits.clockSkewMs;
 /** The clock of a replica counts for this long after its last message. */
@@ -32,10 +33,11 @@ const MAX_HOSTS = 8;
 /** A process whose clock was wrong at the last message keeps the agreed time for this long. */
 const HOLD_MS = 600_000;
 /**
- * A step back must last this long, because a process that was paused first reads old messages, which look
- * like one.
+ * The agreed time is set back only if messages show the earlier time for this long. A process that was paused
+ * first reads old messages, whose times look like a step back.
  */
 const CONFIRM_MS = 500;
+/** A process decodes a beacon for its time at least at this interval. */
 const RENEW_MS = 1_000;
 /**
  * A new process waits at most this long for an agreed time. It usually has a message from the leader long
@@ -66,9 +68,11 @@ export class ClusterTime {
   readonly #own: OwnClock;
   readonly #host: string;
   readonly #startedMs: number;
+  /** The latest readings of the other replicas' or hosts' clocks. */
   readonly #votes = new Map<string, Sample>();
   #agreed: Sample = { offsetMs: Number.NEGATIVE_INFINITY, untilMs: Number.NEGATIVE_INFINITY };
   #beaconMs = Number.NEGATIVE_INFINITY;
+  /** Since when messages have shown a step back that is not confirmed yet. */
   #earlierSinceMs: number | undefined;
   #isOwnWrong = false;
 
@@ -94,8 +98,8 @@ export class ClusterTime {
   }
 
   /**
-   * Whether a process that does not decode every beacon should decode the next. A step of its own clock may
-   * be the end of a suspension.
+   * Whether a process that does not decode every beacon should decode the next. It should at intervals, and
+   * while its clock and the agreed time disagree, because the machine may have been suspended.
    */
   get needsBeacon(): boolean {
     if (this.#own.now() - this.#beaconMs >= RENEW_MS || this.#earlierSinceMs !== undefined) return true;
@@ -118,8 +122,8 @@ export class ClusterTime {
 
   /**
    * Replicas call this with the times in another replica's message.
-   * @param replicas the number of the cluster's replicas. Of three, the two that remain keep the time that a
-   * majority has agreed on
+   * @param replicas the number of the cluster's replicas. CT4 depends on it, and not on how many respond, so
+   * the two that remain of three continue with the time that a majority has agreed on
    */
   onReplica(id: string, { wallMs, agreedMs = this.#agreedMs() }: ClockReading, replicas: number): void {
     this.#vote(id, wallMs, VOTE_MS);
@@ -177,8 +181,8 @@ export class ClusterTime {
       if (nowMs - this.#earlierSinceMs < CONFIRM_MS) return;
     }
     this.#earlierSinceMs = undefined;
-    // The end of a suspension looks like a step of the own clock. So a clock that was right counts again,
-    // unless a message soon contradicts it.
+    // After a suspension of the machine, the wall clock is right but seems to have jumped. So if that clock
+    // is right now, the agreed time expires soon unless further messages confirm it. Otherwise it lasts long.
     this.#agreed = { offsetMs: wallMs - nowMs, untilMs: nowMs + (isOwnWrong ? HOLD_MS : SILENCE_MS) };
   }
 }

@@ -14,6 +14,7 @@ export class AcknowledgedIndex {
   readonly #specs: Pick<SpecReplica, 'specIndex'>;
   /** The index before the first change that may shut callers out and is not in the file yet. */
   #pinnedAt: number | undefined = undefined;
+  /** Counts the changes that may shut callers out, to show whether one arrived during a write of the file. */
   #holds = 0;
 
   constructor(specs: Pick<SpecReplica, 'specIndex'>) {
@@ -38,7 +39,8 @@ export class AcknowledgedIndex {
   }
 
   /**
-   * Call this when a write of the file begins.
+   * Call this when a write of the table file begins. The reported index then rises at the write's end:
+   * without limit, or only to the written index if another such change has arrived meanwhile.
    * @returns the function to call when the write has ended
    */
   onWrite(): () => void {
@@ -50,6 +52,7 @@ export class AcknowledgedIndex {
   }
 }
 
+/** Returns a text by which a function's settings and tags can be compared. */
 function rulesOf({ settings = {}, tags }: RoutedFunction): string {
   return canonical([settings, tags]);
 }

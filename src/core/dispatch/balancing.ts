@@ -65,8 +65,9 @@ export const BALANCING: Readonly<Record<LoadBalancing, (candidates: Candidates) 
   },
 
   /**
-   * Takes a random endpoint for a caller that has no sandbox yet. The others wait for theirs, in
-   * revision-dispatch.ts. Sessions are often idle, so the present load is a poor guide.
+   * Takes a random endpoint for a caller whose cookie names no sandbox yet. Callers with such a cookie wait
+   * for their own sandbox, in revision-dispatch.ts. Sessions are often idle, so the present load is a poor
+   * guide.
    */
   cookie({ free, random }: Candidates): EndpointState {
     return at(free, random.below(free.length));
@@ -74,10 +75,12 @@ export const BALANCING: Readonly<Record<LoadBalancing, (candidates: Candidates) 
 };
 
 /**
- * Whether `one` is preferred, usually because it has fewer requests. At equal load, an untried endpoint goes
- * before one that has kept failing since the untried one arrived, because the leader may be comparing their
- * hosts. Other ties are random, so that a sandbox can show that its errors have ended, and a periodic
- * caller's bad requests reach both.
+ * Whether `one` is preferred, usually because it has fewer requests.
+ *
+ * At equal load, an endpoint without any result yet goes before one that has kept failing since the new one
+ * arrived. The leader may have started the new sandbox to find out whether the other's host is at fault, so
+ * it needs requests. All other ties are left to chance. A failing sandbox can then show that its errors have
+ * ended, and the bad requests of a periodic caller do not all reach the same sandbox.
  */
 function isBetter(one: EndpointState, other: EndpointState): boolean {
   if (one.inFlight !== other.inFlight) return one.inFlight < other.inFlight;

@@ -17,6 +17,7 @@ export function takeColdStart<T>(
 ): ColdStart | undefined {
   const times = endpoint?.times;
   if (endpoint === undefined || demandedMs === undefined || times === undefined) return undefined;
+  // The times are removed from the endpoint, so that no later request measures the same start.
   endpoint.times = undefined;
   return coldStartOf({ arrivedMs, demandedMs, endpointMs: endpoint.sinceMs, dispatchedMs }, times);
 }

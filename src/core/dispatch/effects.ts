@@ -24,19 +24,23 @@ export type DispatchEffect<T> =
   | { readonly kind: 'forward'; readonly ticket: Ticket<T>; readonly owner: RevisionOwner }
   | { readonly kind: 'reject'; readonly ticket: Ticket<T>; readonly reason: RejectReason }
   /**
-   * Close this subscription after this time: its client's other requests go to another sandbox (streams.ts).
+   * Close this subscription, a WebSocket or an event stream, after `afterMs`. Its client's other requests now
+   * go to another sandbox (streams.ts).
    */
   | { readonly kind: 'close'; readonly ticket: Ticket<T>; readonly afterMs: number }
-  /** End this response with an error, because its sandbox is about to stop. It may be repeated. */
+  /**
+   * End this response with an error, because its sandbox is about to stop. The effect may occur more than
+   * once for a ticket.
+   */
   | { readonly kind: 'cut'; readonly ticket: Ticket<T> }
   /**
-   * End this exchange at once with an error, whatever its response, because callers wait for its sandbox's
-   * room. It may be repeated.
+   * End this exchange at once with an error, whatever its response, because other callers wait for the
+   * resources that its sandbox occupies. The effect may occur more than once for a ticket.
    */
   | { readonly kind: 'break-off'; readonly ticket: Ticket<T> }
-  /** The queue has begun or grown: send a demand message to the leader. */
+  /** The queue has begun or grown. Report it to the leader, which may start a sandbox. */
   | { readonly kind: 'demand'; readonly revision: RevisionId }
-  /** A withdrawn endpoint has no more requests in flight. */
+  /** An endpoint that the leader has taken out of service has no more requests in flight. */
   | { readonly kind: 'drained'; readonly sandbox: SandboxId }
   /** The address gets no more requests: its connections may be closed. */
   | { readonly kind: 'forget'; readonly address: SandboxAddress };

@@ -3,6 +3,10 @@
  * instruction from the leader. {@link EndpointPhase} lists the reasons. All but quarantined ones are tried
  * again after a pause. dispatcher.ts and health.ts decide when to eject, and this class changes the phases
  * and times the pauses.
+ *
+ * An endpoint has `refused` a connection, is `silent` because it did not react to a check (a test request),
+ * or is an `outlier` because it fails more often than the revision's other sandboxes. A `failing` one is an
+ * outlier that has not recovered. A `quarantined` one has a request that can never be ended.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -23,6 +27,7 @@ export class EjectedEndpoints {
   /** Ejects the endpoint. Returns false if it is already withdrawn or quarantined. */
   eject(state: EndpointState, phase: EjectedPhase, nowMs: number): boolean {
     if (state.phase === 'withdrawing' || state.phase === 'quarantined') return false;
+    // An endpoint that is ejected already keeps its pause, unless it now counts as failing.
     if (state.phase === 'serving' || state.phase === 'checking' || phase === 'failing') {
       state.backoffMs = this.#pauseMs(state, phase);
       state.retryAtMs = nowMs + state.backoffMs;
@@ -32,6 +37,7 @@ export class EjectedEndpoints {
     return true;
   }
 
+  /** Returns the pause before the endpoint is tried again. It doubles with each refused connection. */
   #pauseMs({ backoffMs }: EndpointState, phase: EjectedPhase): number {
     if (phase === 'outlier') return limits.outlierPauseMs;
     if (phase !== 'refused') return this.#retryMaxMs;
@@ -90,12 +96,12 @@ export class EjectedEndpoints {
     return next;
   }
 
-  /** Returns the endpoints whose pause is over to service. */
+  /** Puts the endpoints whose pause is over back into service, and returns them. */
   takeDue(nowMs: number): EndpointState[] {
     return this.#take(({ phase, retryAtMs }) => phase !== 'quarantined' && retryAtMs <= nowMs);
   }
 
-  /** Returns a revision's outliers to service before their pause is over. */
+  /** Puts a revision's outliers back into service before their pause is over, and returns them. */
   takeOutliers(revision: RevisionId): EndpointState[] {
     return this.#take(
       ({ phase, endpoint }) => endpoint.revision === revision && (phase === 'outlier' || phase === 'failing'),

@@ -2,6 +2,10 @@
  * A data plane's state of one endpoint: whether it gets requests, how many are in flight, and how earlier
  * ones ended. The dispatcher (dispatcher.ts) creates it when the leader publishes the endpoint. A slot is
  * room for one request, and a check is the data plane's test of a silent sandbox (health.ts).
+ *
+ * A session is the requests of one caller, which a cookie or a header ties to one sandbox (session affinity).
+ * The leader sets `isSurplus` on an endpoint that is to stop because its revision was scaled down. Siblings
+ * are the other sandboxes of the same revision.
  */
 import { limits } from '../../lib/limits.ts';
 import { prng } from '../../lib/prng.ts';
@@ -27,10 +31,16 @@ export type EndpointPhase =
 export class EndpointState {
   endpoint: Endpoint;
   phase: EndpointPhase = 'serving';
-  /** The verdict on its worker (peer.ts). The endpoint takes requests only while that is `sound`. */
+  /**
+   * The verdict on whether its worker answers probes (peer.ts). The endpoint takes requests only while that
+   * is `sound`.
+   */
   verdict: Verdict = 'sound';
   inFlight = 0;
-  /** How many of the requests in flight are streams ({@link Ticket.stream}). */
+  /**
+   * How many of the requests in flight are streams, which the timeout no longer limits
+   * ({@link Ticket.stream}).
+   */
   streams = 0;
   /**
    * How many requests wait for their caller's upload ({@link Ticket.hasSlowBody}). A synchronous server
@@ -58,7 +68,7 @@ export class EndpointState {
   readyIndex = -1;
   freeIndex = -1;
   isQuarantined = false;
-  /** The details that came with its withdrawal. */
+  /** The details that the leader sent when it withdrew the endpoint. */
   ending: Ending | undefined = undefined;
   /** A counter that grows with each response, and with each counted timeout. */
   answers = 0;
@@ -67,8 +77,8 @@ export class EndpointState {
    */
   activeMs: number = Number.NEGATIVE_INFINITY;
   /**
-   * When the latest request or check was sent that it has responded to. Earlier requests do not block the
-   * sandbox.
+   * The time of sending of the latest request or check that the sandbox has responded to. A request that was
+   * sent earlier and is still open evidently does not block the sandbox.
    */
   servedUntilMs: number = Number.NEGATIVE_INFINITY;
   /** The number of timeouts since its last response. Those of concurrent requests count once. */
@@ -76,6 +86,9 @@ export class EndpointState {
   readonly outcomes: Outcomes = new Outcomes();
   /** When a report to the leader last had its results (results.ts). */
   reportedMs: number = Number.NEGATIVE_INFINITY;
+  /**
+   * When an endpoint that was taken out of service is tried again. `backoffMs` is the length of that pause.
+   */
   retryAtMs = 0;
   backoffMs = 0;
 

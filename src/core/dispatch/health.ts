@@ -35,9 +35,10 @@ import type { Ticket } from './ticket.ts';
  */
 export type CheckResult = 'responded' | 'busy' | 'silent' | 'refused';
 
-/** A sandbox that is older than a working sibling by this much has had its time to load. */
+/** A failing sandbox has had its time to load if a sibling that arrived this much later already works. */
 const HEAD_START_MS = 1_000;
 
+/** The parts of the dispatcher that this class calls. */
 interface Owner {
   /** Returns all endpoints of the same revision, this one included. */
   endpointsBeside(endpoint: EndpointState): Iterable<EndpointState>;
@@ -67,7 +68,8 @@ export class Health {
       return false;
     }
     const { phase, outcomes, token } = endpoint;
-    // A caller with a session chooses its sandbox, so its requests count for less.
+    // A cookie or header may tie a caller to this sandbox. The failures may then be due to that one caller,
+    // so they count for less.
     const isChosen = affinity === token;
     if (outcome === 'abandoned' && isChosen) return false;
     this.#report(endpoint, outcome, sentMs, nowMs);
@@ -114,14 +116,17 @@ export class Health {
     return isEjected;
   }
 
-  /** Adjusts the sandbox's slots after a check (throttle.ts). */
+  /**
+   * Adjusts how many requests the sandbox gets at a time, after a check (throttle.ts).
+   * @param isBehind whether requests are piling up inside the sandbox
+   */
   throttle(endpoint: EndpointState, isBehind: boolean, nowMs: number): void {
     const isUsed = endpoint.phase !== 'withdrawing';
     endpoint.throttle = isUsed ? nextThrottle(endpoint, isBehind) : undefined;
     if (isUsed) this.#owner.refresh(endpoint, nowMs);
   }
 
-  /** Returns the endpoints whose pause is over to service. */
+  /** Puts the ejected endpoints whose pause is over back into service. */
   sweep(nowMs: number): void {
     for (const endpoint of this.#ejected.takeDue(nowMs)) {
       endpoint.outcomes.resume(this.#siblingsOf(endpoint));
@@ -144,11 +149,12 @@ export class Health {
     return this.#ejected.ids(['silent']).length;
   }
 
-  /** Lists the endpoints that are never used again, because one of their slots cannot be freed. */
+  /** Lists the endpoints that are never used again, because a request to them can never be ended. */
   quarantined(): SandboxId[] {
     return this.#ejected.ids(['quarantined']);
   }
 
+  /** Adds a failure to the results from which the leader judges hosts. */
   #report(endpoint: EndpointState, failure: Outcome, sentMs: number, nowMs: number): void {
     // Slow requests are no evidence against a host: it may only be busy.
     if (failure === 'abandoned' || failure === 'timeout') return;
@@ -170,8 +176,9 @@ export class Health {
   }
 
   /**
-   * Whether the sandbox's server works and its application does not. If its siblings fail too, they wait for
-   * a dependency, and a restart would not help.
+   * Whether the sandbox's application is stuck, although its server may react to checks: several requests in
+   * a row have timed out. If its siblings fail too, they all wait for a dependency, and a restart would not
+   * help.
    */
   #isDeadlocked(endpoint: EndpointState): boolean {
     const { timeouts, outcomes } = endpoint;

@@ -3,6 +3,10 @@
  * (host-route.ts). spec-replica.ts updates it, and data-plane/reception/routing.ts matches requests against
  * it. A `Binding` is the entry of one function for one route.
  *
+ * A host's wildcard is its name with `*` for the first label, as in `*.example.com`. A lenient reading of a
+ * path is that of a server which, for example, decodes `%2F` or merges slashes. A batch is a broadcast of
+ * changes to functions.
+ *
  *   HR1  A route of the exact host goes before a route of its wildcard. Then the longest prefix of whole
  *        segments wins.
  *   HR2  A request is rejected if a lenient reading of its path (request-path.ts) would match another route.
@@ -18,7 +22,7 @@ import { isPlainPath, lenientReadings, normalizePath, pathAsSent, withOneSlash }
 export type HostMatch =
   /**
    * A route matches. `target` is the path and query for the function, and `prefix` is the part that was
-   * stripped.
+   * stripped. `isAsync` and `isHttp` are the route's flags (host-route.ts).
    */
   | {
       readonly kind: 'function';
@@ -30,6 +34,7 @@ export type HostMatch =
     }
   /** The host has routes, but none for this path. */
   | { readonly kind: 'no-route' }
+  /** Servers could read the path in ways that lead to different routes (HR2), or it is malformed. */
   | { readonly kind: 'ambiguous-path' };
 
 interface Binding {
@@ -131,6 +136,7 @@ export class HostRouteTable {
   }
 }
 
+/** Returns the route with the longest prefix of the path, in whole segments. */
 function longest(bindings: HostBindings | undefined, path: string): Binding | undefined {
   if (bindings === undefined) return undefined;
   if (!(bindings instanceof Map)) {
@@ -147,6 +153,10 @@ function longest(bindings: HostBindings | undefined, path: string): Binding | un
   return bindings.get('');
 }
 
+/**
+ * Adds an entry to the chain of entries for one route, in which the function that changed last comes first
+ * (HR3).
+ */
 function withBinding(first: Binding | undefined, added: Binding): Binding {
   if (first === undefined) return added;
   return added.fn.specIndex >= first.fn.specIndex

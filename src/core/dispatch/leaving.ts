@@ -3,6 +3,11 @@
  * reports those that are still in use, and the leader stops a sandbox that no data plane reports. There are
  * three kinds:
  *
+ * A stream is a request that the revision's timeout no longer limits, and a subscription is a stream that may
+ * never end, such as a WebSocket. A `following` subscription is useless once its client's other requests go
+ * elsewhere. A session is the requests of one caller that are tied to one sandbox. Room is the resources that
+ * a sandbox occupies.
+ *
  * - An endpoint with `isSurplus` belongs to a revision that was scaled down. It stays for its open requests
  *   and their sessions.
  * - A wanted one (`isWanted`) has room that another function waits for. It still serves as usual.
@@ -43,6 +48,7 @@ import type { Ticket } from './ticket.ts';
 const SESSION_GAP_MS = 1_000;
 const SWEEP_MS = 250;
 
+/** A leaving endpoint, with its requests in flight (tickets). */
 interface Leaving<T> {
   readonly state: EndpointState;
   readonly departure: Departure;
@@ -55,7 +61,8 @@ export class LeavingEndpoints<T> {
   readonly #streamGraceMs: number;
   readonly #revisionOf: (state: EndpointState) => RevisionDispatch<T>;
   /**
-   * The overdue sandboxes of the last beacon (LV5). It is undefined under a leader whose release lists none.
+   * The sandboxes that the last beacon lists as overdue, because callers have waited too long for their room
+   * (LV5). It is undefined if the leader is of an older release, which has no such list.
    */
   overdue: readonly string[] | undefined = [];
   /** When {@link sweep} is due, or Infinity if no endpoint is withdrawn. */
@@ -88,6 +95,7 @@ export class LeavingEndpoints<T> {
     this.#departures.delete(state);
   }
 
+  /** Returns the leaving endpoints that are still in use, for the report to the leader (LV1). */
   inUse(nowMs: number): SandboxUse[] {
     return this.#leaving().flatMap((leaving) => this.#useOf(leaving, nowMs) ?? []);
   }
@@ -114,8 +122,9 @@ export class LeavingEndpoints<T> {
   }
 
   /**
-   * Call this when the revision has lost its traffic. It closes the `following` subscriptions, because a tag
-   * may keep the sandboxes from being withdrawn.
+   * Call this when the revision has lost its traffic. It closes the `following` subscriptions at this point,
+   * because the sandboxes may never be withdrawn: a tag, which is a name for the revision, can keep them in
+   * service.
    */
   onRerouted({ dispatched }: RevisionDispatch<T>, effects: DispatchEffect<T>[]): void {
     for (const ticket of dispatched)
@@ -165,14 +174,17 @@ export class LeavingEndpoints<T> {
   }
 
   /**
-   * Returns the grace period of the ticket's stream. With `stopFirst`, callers may wait for the sandbox's
-   * exit, so a stream that is never cut for them gets a short one.
+   * Returns the grace period of the ticket's stream. With the setting `stopFirst`, a new sandbox starts only
+   * after the old one has exited, so callers may be waiting. The leader then normally has the stream ended
+   * through its list of overdue sandboxes (LV5). A stream that would not be ended in that way gets a short
+   * grace period instead.
    */
   #graceMsOf({ routing, calls, endpoint }: Ticket<T>): number {
     if (routing?.stopFirst !== true) return this.#streamGraceMs;
     // A deleted function's sandbox delays a new function of that name.
     const isDeleted = endpoint !== undefined && this.#revisionOf(endpoint).routing === undefined;
-    // UPGRADE(0.11): a leader of that release has no stream cut for waiting callers.
+    // UPGRADE(0.11): a leader of that release lists no overdue sandboxes, so no stream is ended for waiting
+    // callers.
     const isUnlisted = this.overdue === undefined;
     return calls > 0 || isDeleted || isUnlisted ? stopGraceMs(routing) : this.#streamGraceMs;
   }

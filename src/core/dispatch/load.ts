@@ -14,7 +14,9 @@ export class LoadMeter {
   #area = 0;
   #sinceMs: number;
   #startMs: number;
+  /** The rounding error of the last sample. */
   #carry = 0;
+  /** Whether a request has been in flight since the last sample. */
   #seen = false;
   /** Whether there was a moment without any request since the last sample. */
   #hadGap = true;
@@ -35,6 +37,7 @@ export class LoadMeter {
     else this.#hadGap = true;
   }
 
+  /** Ends the interval, and returns its mean load for a report. */
   sample(nowMs: number): number {
     this.set(this.#inFlight, nowMs);
     const span = nowMs - this.#startMs;
@@ -42,7 +45,8 @@ export class LoadMeter {
     const exact = mean + this.#carry;
     let value = Math.max(0, Math.floor(exact + 1e-9));
     const isFirst = this.#seen && nowMs - this.#lastNonZeroMs >= QUIET_MS;
-    // The carry of a first 1 must not hide a request that is still open, or its sandbox would count as idle.
+    // A load that was rounded up to 1 leaves a negative carry. That must not hide a request that was open
+    // throughout the interval, or its sandbox would count as idle.
     if (value === 0 && (isFirst || !this.#hadGap)) value = 1;
     this.#carry = Math.max(-1, exact - value);
     if (value > 0) this.#lastNonZeroMs = nowMs;

@@ -20,11 +20,11 @@ const FAR = 2;
  */
 const MAX_COMPARED = 4;
 /**
- * An endpoint that joins this much later than the near one keeps its share until it has worked: the leader
- * may be trying its host (NX2).
+ * An endpoint that arrives this much later than the near one may be the leader's test of whether its host
+ * works. So it keeps its share of the requests until it has served several successfully (NX2).
  */
 const LATE_MS = 30_000;
-/** The leader's attempt at a host is over after this time (NX2). */
+/** The leader's test of a host is over after this time (NX2). */
 const NEW_MS = 120_000;
 /**
  * The table of workers is cleared at this size, because workers with new names come and go. Later checks fill
@@ -33,8 +33,8 @@ const NEW_MS = 120_000;
 const MAX_WORKERS = 16_384;
 
 /**
- * The distances of workers, from the leader's connection checks. A data plane is in the zone of the workers
- * on its host.
+ * The distances of workers from this data plane. It learns their hosts and zones from the leader's requests
+ * to check connections. A data plane is in the zone of the workers on its host.
  */
 export class Distances {
   /** A counter that grows with each change. */
@@ -105,8 +105,8 @@ export class NearEndpoints {
 }
 
 /**
- * Whether `near` may replace the policy's choice. It can be full although it has no more requests, because a
- * throttle lowers the slots of one sandbox.
+ * Whether `near` may replace the policy's choice. It can be full although it has no more requests, because
+ * the number of requests that one sandbox gets at a time (`slots`) may have been lowered (throttle.ts).
  */
 function isAsGood(near: EndpointState, picked: EndpointState): boolean {
   if (near.inFlight > picked.inFlight || near.inFlight >= near.slots || near.outcomes.isFailing) return false;

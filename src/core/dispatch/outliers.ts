@@ -67,7 +67,10 @@ export class Outcomes {
   #episode: Episode | undefined = undefined;
   #successesInARow = 0;
   #hasWorked = false;
-  /** The first sibling that was replaced without having worked (OL5). */
+  /**
+   * The first sibling that was replaced without having worked. If that happens twice, the function may just
+   * be slow to load (OL5).
+   */
   #failedStart: Outcomes | undefined = undefined;
   /** When its latest successful request was sent. */
   #succeededMs = Number.NEGATIVE_INFINITY;

@@ -3,6 +3,9 @@
  * peer-watch.ts calls `tick` and sends the probes that it asks for. The dispatcher sends no requests to a
  * peer that is not sound.
  *
+ * A probe is a small request that shows whether the peer is there. A check is a probe that the leader has
+ * asked for.
+ *
  *   VD1  Only an unanswered probe makes a peer suspect, never a slow function. Any response ends the
  *        suspicion.
  *   VD2  Silence is counted in ticks, so a pause of this process does not count as the peer's.
@@ -33,7 +36,7 @@ const RECONNECT_MS = { first: 1_000, every: 4_000 } as const;
 export const UNREACHABLE_MS = { least: 1_000, unannounced: 3_000 } as const;
 /**
  * An unreachable peer counts as lost after this much silence, or as soon as the leader has no messages from
- * it either.
+ * it either. See `isLost`.
  */
 export const LOST_MS = 20_000;
 /** A peer that has not returned after this time may have left the cluster. */
@@ -77,6 +80,7 @@ export class Peer {
   incarnation: string | undefined = undefined;
   /** Whether the leader waits for the verdict (VD3). */
   isAsked = false;
+  /** The time since the last probe. `#quietMs` is that since the last response. Both count in ticks (VD2). */
   #unprobedMs = 0;
   #heardMs = Number.NEGATIVE_INFINITY;
   #roundTripMs: number | undefined = undefined;
@@ -89,6 +93,7 @@ export class Peer {
     this.usedMs = nowMs;
   }
 
+  /** Whether a probe is unanswered. */
   get isProbed(): boolean {
     return this.#unansweredMs !== undefined;
   }
@@ -102,6 +107,7 @@ export class Peer {
     return this.verdict === 'unreachable' && this.silentMs >= LOST_MS && !this.isUnknown;
   }
 
+  /** Whether the probe that is due now should open a new connection. */
   get needsConnection(): boolean {
     return this.silentMs % RECONNECT_MS.every === RECONNECT_MS.first && !this.isUnknown;
   }
@@ -115,6 +121,7 @@ export class Peer {
     return this.failedChecks > 1 ? this.error : undefined;
   }
 
+  /** Whether the peer has responded so recently that it counts as present without a probe. */
   isFresh(nowMs: number): boolean {
     return nowMs - this.#heardMs < FRESH_MS;
   }
@@ -137,6 +144,7 @@ export class Peer {
     this.#unansweredMs = undefined;
   }
 
+  /** Call this when a probe is sent. */
   probed(): void {
     this.#unansweredMs ??= 0;
     this.#unprobedMs = 0;

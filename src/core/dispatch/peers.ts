@@ -2,6 +2,9 @@
  * A data plane's table of its peers: the workers and other data planes that it sends requests to. Each has a
  * verdict on whether it responds (peer.ts). peer-watch.ts sends the probes, and the dispatcher reads the
  * verdicts. A process that returns at another address counts as another peer.
+ *
+ * A probe is a small request that shows whether a peer is there. In a connection check, the leader asks the
+ * data plane to try the port on which a worker or another data plane listens.
  */
 import type { ConnectionCheck } from '../model/messages/condition.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
@@ -11,6 +14,10 @@ const keyOf = ({ id, address }: ConnectionCheck): string => `${id} ${address}`;
 
 const withoutPort = (address: string): string => address.slice(0, address.lastIndexOf(':'));
 
+/**
+ * Returns the address at which a revision's owner is probed. That is the data plane which dispatches all its
+ * requests.
+ */
 export const ownerTarget = ({ dataPlane, peer }: RevisionOwner): ConnectionCheck => ({
   kind: 'peer',
   id: dataPlane,
@@ -18,11 +25,12 @@ export const ownerTarget = ({ dataPlane, peer }: RevisionOwner): ConnectionCheck
 });
 
 export class Peers {
+  /** The silence after which a peer counts as unreachable. */
   unreachableMs: number = UNREACHABLE_MS.unannounced;
   readonly #peers = new Map<string, Peer>();
   /**
-   * For each worker, the port that has passed a connection check. One behind a firewall would never answer a
-   * probe.
+   * For each worker, the port that has passed a connection check. Other ports are not probed, because one
+   * behind a firewall would never answer.
    */
   readonly #listeners = new Map<string, ConnectionCheck>();
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -47,6 +55,7 @@ export class Peers {
     return (target && this.find(target))?.verdict ?? 'sound';
   }
 
+  /** Returns the peer, creates it if necessary, and notes that it is in use. */
   use(target: ConnectionCheck, nowMs: number): Peer {
     let peer = this.find(target);
     if (peer === undefined) {
@@ -59,7 +68,7 @@ export class Peers {
 
   /**
    * Call this when the target has passed a connection check.
-   * @returns whether it replaces another listener of its worker
+   * @returns whether its worker was known under another address before
    */
   checked(target: ConnectionCheck, nowMs: number): boolean {
     this.use(target, nowMs);
@@ -70,8 +79,8 @@ export class Peers {
   }
 
   /**
-   * Returns false for a worker's port without TLS that has not passed a check, because its verdict concerns
-   * no request.
+   * Whether the verdict on the target concerns any request. It does not for a worker's port without TLS that
+   * has not passed a check.
    */
   isInUse({ kind, id, address }: ConnectionCheck): boolean {
     return kind === 'peer' || address.startsWith('tls:') || this.#listeners.get(id)?.address === address;

@@ -3,6 +3,9 @@
  * This is adaptive LIFO (Ben Maurer, "Fail at Scale", ACM Queue 13(8), 2015). In a queue that is longer than
  * its callers' patience, each request reaches a sandbox just before its caller leaves, and none is served.
  *
+ * A caller leaves when it disconnects before its response. The head is the oldest queued request. A queue
+ * moves when one of its requests gets a slot, which is room in a sandbox.
+ *
  *   QO1  The newest request goes first once callers have kept leaving the head of a moving queue for as long
  *        as each of them waited, or at many separate times. Less is no evidence: a closed page cancels its
  *        requests at once, and a queue behind one long request does not move.
@@ -49,7 +52,8 @@ export class QueueOrder {
     const headWaitedMs = nowMs - headArrivedMs;
     if (waitedMs > NEAR_HEAD * headWaitedMs || headWaitedMs > NEAR_HEAD * waitedMs) return;
     if (!this.#isReversed(nowMs)) this.#patienceMs = 0;
-    // A single caller may send its retry a moment before its first request is seen to end.
+    // After a pause without departures, the count begins anew. The pause may be a little shorter than the
+    // wait, because a single caller may send its retry a moment before its first request is seen to end.
     if (this.#patienceMs === 0 && nowMs - this.#leftMs >= waitedMs / PATIENCE_MARGIN) {
       this.#leavingSinceMs = this.#separateMs = nowMs;
       this.#separate = 0;
@@ -71,8 +75,8 @@ export class QueueOrder {
   }
 
   /**
-   * Call this when a queued request expires, which prolongs a reversal (QO3). A request that has its caller's
-   * deadline is rejected before that caller leaves.
+   * Call this when a queued request expires, which prolongs a reversal (QO3). An expiry counts like a
+   * departure, because a request that carries its caller's deadline is rejected before that caller can leave.
    */
   onExpired(nowMs: number): void {
     if (this.#isReversed(nowMs)) this.#leftMs = nowMs;
@@ -82,6 +86,10 @@ export class QueueOrder {
     this.#patienceMs = 0;
   }
 
+  /**
+   * Whether the newest request goes next. That is so during a reversal, unless the head's caller has proved
+   * patient (QO2).
+   */
   isNewestFirst(head: { readonly arrivedMs: number; readonly deadlineMs: number }, nowMs: number): boolean {
     // QO2 must apply before the head times out.
     const halfwayMs = (this.#patienceMs + head.deadlineMs - head.arrivedMs) / 2;

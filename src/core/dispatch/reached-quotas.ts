@@ -7,8 +7,8 @@ import { RESOURCE_NAMES, type ReachedQuota } from '../model/cluster/quota.ts';
 import { reaches } from '../model/cluster/token.ts';
 
 /**
- * A quota also explains a request that arrived up to this long after its last beacon, because one that is
- * refused at once has seen no beacon. The time covers several.
+ * A quota also explains a request that arrived up to this long after the last beacon that named it. A request
+ * that is refused at once has no beacon during its wait. The time covers several beacons.
  */
 const RECENT_MS = 1_000;
 /** An entry is dropped after this time, which is the longest `queueTimeoutMs`. */

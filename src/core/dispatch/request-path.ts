@@ -1,6 +1,7 @@
 /**
- * Normalizes the path of a request to a host with routes. host-route-table.ts matches the normalized path.
- * The function receives the same segments, with the escapes that the caller wrote, because a signature may
+ * Normalizes the path of a request whose host name has routes, which lead path prefixes to functions.
+ * host-route-table.ts matches the normalized path against those prefixes. The function receives the same
+ * segments, but with the percent escapes as the caller wrote them, because a signature of the request may
  * cover them.
  */
 
@@ -13,6 +14,7 @@ const DECODED_BY_SOME = /%(?:2[146-9BCF]|3[ABD]|40|5C)/g;
 const PARAMETERS = /;[^/]*/g;
 const DOT_SEGMENT = /\/\.\.?(?:\/|$)/;
 
+/** Whether all servers read the path alike, so that it needs no normalization. */
 export const isPlainPath = (path: string): boolean => !UNUSUAL.test(path);
 
 /**
@@ -27,9 +29,9 @@ export function normalizePath(path: string): string | undefined {
 }
 
 /**
- * Returns the segments of the normalized path, as the caller wrote them. Those that belong to the route are
- * normalized unless they differ only in the case of escapes, so that a server that decodes nothing sees the
- * route too.
+ * Returns the path to send to the function: the segments of the normalized path, as the caller wrote them.
+ * The segments of the route's prefix are normalized too, unless they differ only in the case of escapes. So a
+ * server that decodes nothing also sees the prefix that was matched.
  */
 export function pathAsSent(path: string, route: string): string {
   const segments = withoutDotSegments(path).split('/');
@@ -56,6 +58,7 @@ function withoutDotSegments(path: string): string {
   return withOneSlash(resolved.join('/'));
 }
 
+/** Returns the path with exactly one leading slash. */
 export const withOneSlash = (path: string): string => path.replace(/^\/*/, '/');
 
 /**

@@ -21,12 +21,14 @@ export class Results {
   add(endpoint: EndpointState, result: RequestResult, sentMs: number): void {
     let row = this.#unreported.get(endpoint);
     if (row === undefined) {
-      // Successes may fill only half of the table, so that failures find room.
+      // The table has room for the rows of eight reports. Successes may fill only half, so that failures find
+      // room.
       if (this.#unreported.size >= limits.resultRows * (result === 'succeeded' ? 4 : 8)) return;
       row = { results: [], failedMs: undefined };
       this.#unreported.set(endpoint, row);
     }
     if (result !== 'succeeded') row.failedMs = Math.max(sentMs, row.failedMs ?? sentMs);
+    // A full row drops its oldest result, unless it has only successes.
     if (row.results.length === limits.resultsPerRow) {
       if (row.failedMs === undefined) return;
       row.results.shift();

@@ -1,10 +1,12 @@
 /**
- * The dispatcher's budgets for further attempts, so that those do not overload sandboxes that all fail. A
- * retry follows a failed attempt, and a hedge runs beside one whose peer has fallen silent.
+ * The dispatcher's budgets for further attempts of requests, so that those do not overload sandboxes that all
+ * fail. A retry follows a failed attempt. A hedge runs beside an open attempt whose worker or data plane has
+ * stopped responding.
  *
  * Retries of requests that a sandbox may have received are limited to a tenth of a revision's requests, plus
  * a reserve of ten. The reserve starts full, as in gRPC's retry throttling, because a dying sandbox loses
- * several requests at once, also of a new revision. It does not refill while the revision is idle.
+ * several requests at once, even if its revision is new. The reserve does not refill while the revision is
+ * idle.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 
@@ -23,6 +25,7 @@ export class RetryBudgets {
     else if (spent === 1) this.#spent.delete(revision);
   }
 
+  /** Uses up one retry. Returns false if the budget has none. */
   withdraw(revision: RevisionId): boolean {
     const spent = (this.#spent.get(revision) ?? 0) + RETRY;
     if (spent > RESERVE) return false;
@@ -38,8 +41,8 @@ export class RetryBudgets {
 const HEDGES = { reserve: 10, share: 0.2, windowMs: 10_000 } as const;
 
 /**
- * Limits hedges to a share of the recent requests. A silent host has half a second of them in flight, which
- * no fixed reserve covers.
+ * Limits hedges to a share of the recent requests. By the time a host counts as silent, it has been sent half
+ * a second's worth of requests. Under a high load, no fixed reserve would cover those.
  */
 export class HedgeBudget {
   /** The hedges that are available beyond the reserve. Savings and debts fade over the window. */

@@ -1,8 +1,8 @@
 /**
- * The table of the revisions that a dispatcher (dispatcher.ts) knows, and the loads that it reports to the
- * leader. A revision without endpoints, requests, load and owner has only its routing keys here. Its other
- * state is created when needed and dropped afterwards, because functions keep many revisions that are never
- * called.
+ * The table of the revisions that a dispatcher (dispatcher.ts) knows, and their loads (requests in flight and
+ * queued), which it reports to the leader. Of a revision without endpoints, requests, load and owning data
+ * plane, only the settings for routing are stored. Its other state is created when needed and dropped
+ * afterwards, because functions keep many revisions that are never called.
  */
 import { assert } from '../../lib/assert.ts';
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -14,8 +14,8 @@ import { RevisionDispatch } from './revision-dispatch.ts';
 import { countStreams } from './streams.ts';
 
 /**
- * The wait of the oldest queued request is reported from this length on. The leader has probably seen a
- * shorter one begin.
+ * The wait of the oldest queued request is reported once it is this long. If it is shorter, the leader has
+ * probably seen the queue begin, and can time the wait itself.
  */
 const LONG_WAIT_MS = 1_000;
 
@@ -44,7 +44,7 @@ export class Revisions<T> {
     return this.#routings.has(id);
   }
 
-  /** Stores the revision's routing keys. Returns false if it already had these. */
+  /** Stores the revision's settings for routing. Returns false if it already had the same. */
   know(id: RevisionId, routing: RoutingSpec): boolean {
     const known = this.#routings.get(id);
     const keys = Object.keys(routing) as (keyof RoutingSpec)[];
@@ -57,11 +57,12 @@ export class Revisions<T> {
     this.#routings.delete(id);
   }
 
-  /** Returns the revision's state, or undefined if it has none besides its routing keys. */
+  /** Returns the revision's state, or undefined if only its settings are stored. */
   get(id: RevisionId): RevisionDispatch<T> | undefined {
     return this.#states.get(id);
   }
 
+  /** Returns the revision's state, and creates it if necessary, even for an unknown revision. */
   obtain(id: RevisionId, nowMs: number): RevisionDispatch<T> {
     let state = this.#states.get(id);
     if (state === undefined) {
@@ -91,7 +92,7 @@ export class Revisions<T> {
     if (state.inFlight > 0 || state.queue.length > 0) this.#active.add(state);
   }
 
-  /** Drops the revision's state if it is vacant. */
+  /** Drops the revision's state if it has no endpoints, requests, load or owner. */
   tidy(state: RevisionDispatch<T>, nowMs: number): void {
     state.load.set(state.inFlight, nowMs);
     if (!state.isVacant) return;
@@ -99,7 +100,9 @@ export class Revisions<T> {
     this.#active.delete(state);
   }
 
-  /** See {@link Dispatcher.loads}. */
+  /**
+   * Returns the loads to report. With `restart`, a new measuring interval begins ({@link Dispatcher.loads}).
+   */
   loads(nowMs: number, restart: boolean): RevisionLoad[] {
     const loads: RevisionLoad[] = [];
     for (const state of this.#active) {
@@ -125,7 +128,7 @@ export class Revisions<T> {
     return [...this.#states.values()].filter(({ owner }) => owner?.dataPlane === dataPlane);
   }
 
-  /** See {@link Dispatcher.unreachable}. */
+  /** Returns the endpoints on unreachable workers whose revisions have queued requests. */
   unreachable(): SandboxId[] {
     return [...this.#active]
       .flatMap(({ queue, endpoints }) => (queue.length > 0 ? [...endpoints] : []))
@@ -134,8 +137,8 @@ export class Revisions<T> {
   }
 
   /**
-   * See {@link Dispatcher.busy}. A revision with one endpoint is left out, because the leader has no choice
-   * there.
+   * Returns the ready endpoints with an open request that was sent by `sentMs`, so that the leader stops idle
+   * ones first. A revision with one endpoint is left out, because the leader has no choice there.
    */
   busy(sentMs: number): SandboxUse[] {
     return [...this.#active]

@@ -5,23 +5,29 @@
  * that have served (settled-routes.ts). data-plane/tables/tables.ts passes on the changes of functions and
  * endpoints.
  *
+ * A function's `specIndex` is the position in the Raft log of its last change. A snapshot is the leader's
+ * list of all functions, or of all endpoints. With session affinity, a cookie or a header ties a caller to
+ * one sandbox.
+ *
  *   RT1  The choice is by weight, whether or not the revision has a ready sandbox. Its share of the requests
  *        starts one.
  *   RT2  New routes are followed once an endpoint is known for each revision that gains traffic. Until then
  *        the previous routes stay in use, as long as one of their endpoints is known and none of their
  *        revisions is deleted.
  *   RT3  If routes change several times before they can be followed, only the last change counts.
- *   RT4  One endpoint is not enough for traffic that many served. A revision takes over when it has half as
- *        many as its share needs, judged by those that served when the routes changed, or a while after its
- *        first. After an outage one endpoint is enough: the leader may have acknowledged the change without
- *        this data plane, and the endpoints that served may be long gone.
- *   RT5  If a revision with traffic has session affinity, each caller stays with its revision for as long as
- *        that has traffic. This includes the other revisions, or all callers would drift to the one that
- *        keeps them. Without session affinity, browsers stay (visitors.ts).
+ *   RT4  One endpoint is not enough for traffic that many endpoints served. A revision's share would need its
+ *        part of the endpoints that served when the routes changed. The revision takes over once it has half
+ *        that number, or a while after its first endpoint has arrived. After an outage one endpoint is
+ *        enough: the leader may have acknowledged the change without this data plane, and the endpoints that
+ *        served may be long gone.
+ *   RT5  If one revision with traffic has session affinity, each caller stays with its revision for as long
+ *        as that has traffic. This also applies to the callers of the other revisions, because all callers
+ *        would otherwise drift to the one that keeps them. Without session affinity, only browsers stay with
+ *        their revision, because a page needs the files of its own build (visitors.ts).
  *   RT6  The settled routes replace older routes in use, and a data plane without routes begins with them.
- *   RT7  Functions may arrive long before their endpoints. Until those are current, a missing endpoint proves
- *        nothing. Older routes that serve are then not left for settled ones without endpoints, nor settled
- *        routes for newer ones without endpoints.
+ *   RT7  Functions may arrive long before their endpoints. Until the endpoints are current, a missing one
+ *        proves nothing. Meanwhile the data plane does not switch from older routes that serve to settled
+ *        ones without endpoints, nor from settled routes to newer ones without endpoints.
  *   RT8  Until newer routes settle, the settled ones are used whenever they have an endpoint and a revision
  *        that gains traffic has none.
  */
@@ -53,8 +59,8 @@ export interface RoutesOptions {
 }
 
 /**
- * How long new routes with too few endpoints wait for more (RT4). It is less than the leader's
- * `followTimeoutMs`, so that data planes follow a change before the leader stops waiting for them.
+ * How long new routes whose revisions have too few endpoints wait for more (RT4). It is less than the
+ * leader's `followTimeoutMs`, so that data planes follow a change before the leader stops waiting for them.
  */
 const SHORT_MS = 3_000;
 
@@ -66,8 +72,8 @@ interface Rollout {
   /** How many endpoints the routes in use had when the change arrived. */
   served: number;
   /**
-   * Since when earlier routes that were never followed had too few endpoints. Further changes must not
-   * prolong the wait.
+   * Since when earlier routes that were never followed had too few endpoints. The wait for more (RT4) counts
+   * from this time, so that further changes do not prolong it.
    */
   readonly shortSinceMs: number | undefined;
 }
@@ -105,7 +111,10 @@ export class Routes {
     return revisionOf(fn, draw(routes, this.#options.random));
   }
 
-  /** Returns the keys of the revision with the most traffic among those that have session affinity (RT5). */
+  /**
+   * Returns the routing settings of the revision with the most traffic among those that have session affinity
+   * (RT5).
+   */
   affinityKeys(fn: RoutedFunction): RoutingSpec | undefined {
     for (const { revision } of this.inUse(fn).routes) {
       const { routing } = revisionOf(fn, revision);
@@ -124,8 +133,8 @@ export class Routes {
   }
 
   /**
-   * Whether the revision has neither traffic nor an endpoint, as when its last sandbox has yielded to its
-   * successor.
+   * Whether the revision has neither traffic nor an endpoint, as when its last sandbox was stopped to make
+   * room for its successor.
    */
   isGone(fn: RoutedFunction, revision: RevisionId): boolean {
     return percentOf(fn, revision) === 0 && this.#options.endpointsOf(revision) === 0;
@@ -144,8 +153,9 @@ export class Routes {
   }
 
   /**
-   * Call this for the leader's first message after a start from the table file or a silence of a whole lease,
-   * and for a late snapshot (RT4).
+   * Call this when the leader may have acknowledged changes without this data plane (RT4). That is so at the
+   * leader's first message after a start from the table file, or after a silence so long that the leader no
+   * longer counts the data plane as live. It is also so if a snapshot was slow to arrive.
    */
   onReconnect(nowMs: number): void {
     this.#catchUpUntilMs = nowMs + SHORT_MS;
@@ -237,6 +247,10 @@ export class Routes {
     return { ...specs, functions, specIndex: indexBefore(this.unfollowed(), specs.specIndex) };
   }
 
+  /**
+   * Begins the rollout of a function's new record. It replaces any earlier rollout, whose routes stay in use
+   * (RT3).
+   */
   #learn(before: RoutedFunction | undefined, newest: RoutedFunction, nowMs: number): void {
     const waited = this.#unfollowed.get(newest.uid);
     const followed = waited?.followed ?? before ?? asSettled(newest);
@@ -274,6 +288,10 @@ export class Routes {
     return next !== followed;
   }
 
+  /**
+   * Puts the newest routes into use. Until they have settled they stay watched, so that the settled ones can
+   * return (RT8).
+   */
   #follow(rollout: Rollout): void {
     const { newest } = rollout;
     if (isSettled(newest)) return this.#forget(newest.uid);
@@ -327,8 +345,8 @@ export class Routes {
     const gaining = gainingRoutes(followed, newest);
     if (!gaining.every(({ revision }) => endpointsOf(revision) > 0)) return false;
     if (isUnserved || nowMs < this.#catchUpUntilMs) return true;
-    // Half of the share's endpoints are enough: the old routes may have had more than they needed, and the
-    // others are about to come.
+    // Half as many endpoints as the share would have had under the old routes are enough. The old routes may
+    // have had more than they needed, and further endpoints are about to arrive.
     if (gaining.every(({ revision, percent }) => endpointsOf(revision) >= (served * percent) / 200))
       return true;
     const sinceMs = this.#short.get(rollout) ?? rollout.shortSinceMs ?? nowMs;
@@ -351,7 +369,10 @@ function asSettled(fn: RoutedFunction): RoutedFunction | undefined {
   return fn.settled && { ...fn, ...fn.settled };
 }
 
-/** Returns the routes that get a larger share, and need an endpoint for it. */
+/**
+ * Returns the routes that get a larger share, and need an endpoint for it. A revision with `web: false` takes
+ * no requests, and needs none.
+ */
 function gainingRoutes(from: RoutedFunction, to: RoutedFunction): Route[] {
   return to.routes.filter(
     ({ revision, percent }) =>
@@ -368,7 +389,10 @@ function isRetained({ followed, newest }: Rollout): boolean {
   return followed.routes.every(({ revision }) => has(newest, revision));
 }
 
-/** Returns the highest index whose changes are all in a table that lacks these records. */
+/**
+ * Returns the log index that a table may state if it lacks the latest changes of the `missing` functions.
+ * That is the index before the earliest of those changes, and at most `specIndex`.
+ */
 export function indexBefore(missing: readonly RoutedFunction[], specIndex: number): number {
   return missing.reduce((index, fn) => Math.min(index, fn.specIndex - 1), specIndex);
 }

@@ -65,10 +65,11 @@ export class SpecReplica {
   /** The keys of callers. Only batches and snapshots change them. */
   keys: KeyIndex = new KeyIndex();
   /**
-   * The public key that verifies vouchers (wire/voucher.ts), from the latest beacon that had one or from the
-   * table file.
+   * The public key that verifies vouchers, which are credentials signed by the cluster (wire/voucher.ts). It
+   * comes from the latest beacon that had one, or from the table file.
    */
   voucherKey: string | undefined = undefined;
+  /** The functions that use each JWT issuer's public keys. */
   readonly issuerUsers: IssuerUsers = new IssuerUsers();
   readonly #byUid = new Map<FunctionUid, RoutedFunction>();
   /**
@@ -88,12 +89,14 @@ export class SpecReplica {
   #beaconFence: Fence = NO_FENCE;
   #specIndex = 0;
   #synced = false;
+  /** A hash of all records, which is compared with the leader's (SR5). */
   #digest = 0;
   #contradictions = 0;
   #lastRevision = 0;
 
   /**
-   * The highest revision id in a batch or snapshot. Ids rise, so a missing revision up to here was deleted.
+   * The highest revision id in a batch or snapshot. Ids rise, so a revision with an id up to this one that
+   * the table lacks has been deleted.
    */
   get lastRevision(): number {
     return this.#lastRevision;
@@ -143,7 +146,10 @@ export class SpecReplica {
     return fn === undefined ? undefined : { name: fn.name, revision: revisionOf(fn, id) };
   }
 
-  /** Finds a revision by its address (model/functions/address.ts). */
+  /**
+   * Finds a revision by its address, which is a function's name with a tag or a revision's number
+   * (address.ts).
+   */
   findRevision(address: FunctionName): NamedRevision | undefined {
     const called = splitAddress(address);
     const fn = called === undefined ? undefined : this.find(called.name);
@@ -268,6 +274,7 @@ export class SpecReplica {
     return true;
   }
 
+  /** Marks all records as outdated. They stay in use until a snapshot replaces them (SR4, SR5). */
   #outdate(): void {
     if (this.#synced) this.#syncedFence = this.#fence;
     this.#synced = false;
@@ -336,14 +343,16 @@ export class SpecReplica {
   }
 }
 
+/** Whether a leader of an older release has built the record (SR7). */
 const lacksFields = ({ version }: RoutedFunction): boolean => version < CURRENT_VERSION;
 
+/** Whether this release knows all of the function's settings (SR6). */
 const isEnforceable = ({ settings }: RoutedFunction): boolean =>
   versionOfSettings(settings) <= CURRENT_VERSION;
 
 /**
- * Whether `fn` replaces `before`. It may do so at the same index, if its routes have settled since or a later
- * release has derived it (SR7).
+ * Whether `fn` replaces `before`. It may do so at the same index, if a later release has built it (SR7), or
+ * if its routes have settled since: the leader has recorded in `settled` that they serve.
  */
 function isNewer(fn: RoutedFunction, before: RoutedFunction): boolean {
   if (fn.specIndex !== before.specIndex) return fn.specIndex > before.specIndex;

@@ -8,7 +8,7 @@
 import type { ColdStart } from '../model/messages/timing.ts';
 import { totalOf } from '../timing/cold-start.ts';
 
-/** A start that waits longer is late. */
+/** A cold start is late if it takes this long, not counting the start of the function itself. */
 const LATE_MS = 500;
 /** An overload begins when all starts have been late for this long. */
 const LASTING_MS = 500;
@@ -45,12 +45,14 @@ export class StartDelays {
   #graceUntilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Call this for a new leader. It gets no grace after a recent overload, which may have caused the election.
+   * Call this for a new leader, under which no overload is assumed for a while. That does not apply after a
+   * recent overload, which may have caused the election.
    */
   onLeader(nowMs: number): void {
     if (nowMs - this.#overloadedMs >= SHORTLY_MS) this.#graceUntilMs = nowMs + NEW_LEADER_MS;
   }
 
+  /** Call this with the durations of a completed cold start, which are in microseconds. */
   started(coldStart: ColdStart, nowMs: number): void {
     this.#startedMs = nowMs;
     this.#recentMs.shift();

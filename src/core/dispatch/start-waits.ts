@@ -18,8 +18,9 @@ import { SLOW_START_MS } from '../model/messages/broadcast.ts';
 const UNLISTED_MS = 2 * SLOW_START_MS;
 
 /**
- * Postpones the deadline of a ticket, which must not be in `Deadlines` at the time.
- * @returns false if its time is over
+ * Postpones the ticket's deadline if its revision has a slow start. The ticket must not be in the heap
+ * `Deadlines` at the time, because that is ordered by the deadline.
+ * @returns whether the ticket may keep waiting
  */
 export function waitsOn<T>(ticket: Ticket<T>, state: RevisionDispatch<T>, nowMs: number): boolean {
   const afterMs = state.endpoints.size > 0 ? (state.routing?.queueTimeoutMs ?? 0) : UNLISTED_MS;

@@ -7,7 +7,8 @@ import { limits } from '../../lib/limits.ts';
 import type { EndpointState } from './endpoint.ts';
 
 /**
- * Halves the slots while the sandbox is behind, and otherwise doubles them.
+ * Halves the slots while requests pile up in the sandbox (`isBehind`), and otherwise doubles them. Streams,
+ * such as WebSockets, are left out of that calculation.
  * @returns the new number of slots, or undefined if the throttle ends
  */
 export function nextThrottle(endpoint: EndpointState, isBehind: boolean): number | undefined {

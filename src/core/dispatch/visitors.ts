@@ -3,6 +3,9 @@
  * own build (ADR 86). A visitor is a browser, whose cookie names a revision. The baseline is the revision
  * that served pages before the split. data-plane/http/visit.ts reads and sets the cookie.
  *
+ * A function's routes give each revision a percentage of its traffic. A canary is a new revision whose share
+ * the leader raises in timed steps. A step is overdue if it has lasted longer than planned.
+ *
  *   VI1  Only a page load moves a visitor, unless its revision has lost all traffic.
  *   VI2  A visitor has a random position among the hundred percent, and a page comes from the revision whose
  *        share covers that position. So the shares apply among visitors too, and a growing canary keeps those
@@ -65,6 +68,7 @@ export class Visitors {
     this.#pages.set(uid, routes.length === 1 ? number : this.#pages.get(uid));
   }
 
+  /** Whether the function has served a page through this data plane. */
   servesPages({ uid }: RoutedFunction): boolean {
     return this.#pages.has(uid);
   }

@@ -2,6 +2,10 @@
  * The digest of an endpoint table. The leader (endpoint-writer.ts) sends its own in each beacon, and a data
  * plane (endpoint-replica.ts) pulls a snapshot if that of its copy differs. It is a sum of the entries'
  * hashes, so it can be updated with each change, and the same entries give the same digest in any order.
+ *
+ * A hash consists of four numbers, called lanes, which are summed separately. The table's entries are the
+ * endpoints, and for each revision with a concurrency limit its owner, the data plane that dispatches its
+ * requests.
  */
 import { addLanes, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import type { RevisionId } from '../../lib/ids.ts';

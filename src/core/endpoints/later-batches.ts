@@ -2,6 +2,9 @@
  * Stores the batches of endpoint changes that arrive while a data plane pulls a snapshot, so that
  * endpoint-replica.ts can apply them on top of it. A large table changes while it is pulled, and a data plane
  * that dropped these batches would be behind again after each snapshot.
+ *
+ * A batch is a numbered broadcast of changes from the leader, and a snapshot is its whole table of endpoints
+ * as of one batch.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import {
@@ -19,8 +22,8 @@ import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 const MOST_CHANGES = 100_000;
 
 /**
- * A snapshot with the later batches applied. An undefined owner means that the revision has lost its owner
- * meanwhile.
+ * A snapshot with the later batches applied. An owner is the data plane that dispatches a revision's
+ * requests, and undefined means that the revision has lost its owner meanwhile.
  */
 export type SnapshotSince = Omit<EndpointSnapshot, 'owners'> & {
   readonly owners: readonly { readonly revision: RevisionId; readonly owner: RevisionOwner | undefined }[];
@@ -49,8 +52,8 @@ export class LaterBatches {
   }
 
   /**
-   * Brings the snapshot up to the last batch that follows it without a gap, so that it puts nothing that was
-   * withdrawn since.
+   * Brings the snapshot up to the last batch that follows it without a gap. The result then adds no endpoint
+   * that has been withdrawn since.
    */
   appliedTo(snapshot: EndpointSnapshot): SnapshotSince {
     if (!this.#batches.has(snapshot.seq)) return snapshot;

@@ -9,7 +9,9 @@ import { limits } from '../../lib/limits.ts';
 import type { CommandEnvelope, WorkerCommand } from '../model/messages/command.ts';
 import type { Fence, Incarnation } from '../model/fence.ts';
 
-/** This takes the place of a command that was given up, so that the numbers stay contiguous. */
+/**
+ * A command without effect. It takes the place of one that was given up, so that the numbers stay contiguous.
+ */
 const NOTHING: WorkerCommand = { kind: 'forget-artifacts', digests: [] };
 const RESEND_MS = 150;
 const RESEND_MAX_MS = 2_000;
@@ -54,10 +56,10 @@ export class CommandSession {
   }
 
   /**
-   * Call this when the worker counts as dead. Pending creates are started elsewhere, and pending ends are
-   * decided anew if the worker comes back. A create that was sent already is replaced, under its number, by
-   * the end of the same sandbox. A worker that did not apply the create then never starts it, and one that
-   * did refuses the number.
+   * Call this when the worker counts as dead. The leader starts the sandboxes of pending `create` commands
+   * elsewhere, and decides on pending stops anew if the worker comes back. So each `create` becomes a `kill`
+   * of the same sandbox, under the same number. A worker that has not applied the `create` then never starts
+   * the sandbox, and one that has ignores the repeated number.
    */
   giveUp(): void {
     const giveUp = (command: WorkerCommand): WorkerCommand => {
@@ -96,6 +98,7 @@ export class CommandSession {
     return out;
   }
 
+  /** When unacknowledged commands are next sent again. */
   get nextDueMs(): number {
     return this.#window.length === 0 ? Number.POSITIVE_INFINITY : this.#resendAtMs;
   }

@@ -27,6 +27,7 @@ export const NO_READINGS: Readings = {
   usedCores: new Map(),
 };
 
+/** Returns the readings after a heartbeat. The figures that it lacks stay as they were. */
 export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }: WorkerReadings): Readings {
   return {
     room,
@@ -46,8 +47,9 @@ export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }
 }
 
 /**
- * Returns the memory that the end of one sandbox frees. The last clone also frees its template, which only
- * `least` includes.
+ * Returns the memory that the end of one sandbox frees, for each revision. A sandbox may be a clone of a
+ * template, a process with which it shares memory. The end of the last clone frees the template too, which
+ * only the figure `least` includes.
  */
 function meansOf({ revisions, mebibytes, sandboxes, least }: MemoryUsage): Map<RevisionId, number> {
   const meanOf = (i: number): number =>

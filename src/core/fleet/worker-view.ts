@@ -1,8 +1,11 @@
 /**
- * The leader's view of one worker, as that has last reported itself. `merge` takes each report, and returns
- * the sandboxes that have changed (reconstruction.ts applies them). A hello only counts the sandboxes, a
- * heartbeat has the latest changes, and an inventory lists all. Reports merge by version (worker-report.ts),
- * so loss, duplication and reordering of messages end in the same view.
+ * The leader's view of one worker, built from the worker's reports. `merge` takes each report, and returns
+ * the sandboxes that have changed (reconstruction.ts applies them). There are three kinds of report. A hello
+ * only counts the sandboxes, a heartbeat has the latest changes, and an inventory lists all sandboxes, in one
+ * or more parts.
+ *
+ * The worker numbers its changes, and such a number is called a version. Reports merge by version
+ * (worker-report.ts), so loss, duplication and reordering of messages end in the same view.
  */
 import type { Digest, RevisionId, SandboxId, WorkerId } from '../../lib/ids.ts';
 import type { Label } from '../model/functions/resources.ts';
@@ -32,6 +35,7 @@ export interface SandboxChange {
 
 export interface MergeResult {
   readonly changes: readonly SandboxChange[];
+  /** Whether the view lacks changes, so that the leader must ask the worker for an inventory. */
   readonly needInventory: boolean;
   /**
    * This is set if the report is of an earlier incarnation (run of the worker), or of a second process under
@@ -44,6 +48,7 @@ export interface MergeResult {
   readonly inventoried: boolean;
 }
 
+/** An inventory of which not all parts have arrived. */
 interface PartialInventory {
   readonly version: number;
   readonly parts: number;
@@ -99,7 +104,10 @@ export class WorkerView {
     this.id = id;
   }
 
-  /** Whether the worker's inventory or at least its counts have arrived. Before that, it may be full. */
+  /**
+   * Whether the worker's inventory or at least its counts have arrived. Before that, the leader cannot tell
+   * whether the worker has room.
+   */
   get isKnown(): boolean {
     return this.hasInventory || this.#helloSeq > 0;
   }
@@ -167,7 +175,7 @@ export class WorkerView {
       this.natsServer = heartbeat.natsServer;
       this.readings = mergeReadings(this.readings, heartbeat);
     }
-    // Few heartbeats have the info, so that of a late one counts too.
+    // Few heartbeats have the information about the process, so even a late heartbeat's is taken.
     this.info = heartbeat.info ?? this.info;
     for (const status of heartbeat.changes) this.#apply(status, changes);
     const gap = heartbeat.sinceVersion > this.#version;
@@ -182,13 +190,17 @@ export class WorkerView {
     return { changes, needInventory, refused: undefined, restarted, inventoried: heartbeat.version === 0 };
   }
 
+  /** Replaces the list of artifacts, unless the known one is newer. */
   #holds(version: number, artifacts: readonly Digest[]): void {
     if (version < this.#artifactsVersion) return;
     this.#artifactsVersion = version;
     this.artifacts = artifacts.length === 0 ? NO_ARTIFACTS : new Set(artifacts);
   }
 
-  /** Applies changes since a version that this view has seen. After a gap it waits for the complete list. */
+  /**
+   * Applies a heartbeat's changes to the artifacts. It is not called after missed changes, where the view
+   * waits for the complete list.
+   */
   #artifactsChanged({ version, artifactsAdded, artifactsRemoved }: WorkerHeartbeat): void {
     if (artifactsAdded.length + artifactsRemoved.length === 0 || version <= this.#artifactsVersion) return;
     const removed = new Set(artifactsRemoved);

@@ -1,11 +1,11 @@
 /**
  * Decides on join tokens, on the joins of hosts, and on changes of their addresses and data planes, for the
  * API calls of `baton host`. Each decision is an edit of the replicated table of hosts, and refusals are
- * thrown as BatonErrors.
+ * thrown as BatonErrors. An edit with `isShared` changes the configuration of all hosts.
  *
  * An applicant is a machine that asks to join. It shows a join token, and its secret identifies it from then
- * on. A row without a secret belongs to an existing host that has no agent yet, and a matching applicant
- * adopts that row.
+ * on. Each host runs an agent, which manages its processes. A row without a secret belongs to an existing
+ * host that has no agent yet, and a matching applicant adopts that row.
  */
 import { BatonError } from '../../lib/errors.ts';
 import { limits } from '../../lib/limits.ts';
@@ -29,7 +29,7 @@ export interface Applicant {
 
 export interface ShownToken {
   readonly hash: string;
-  /** The fingerprint of the authority that the token pins. */
+  /** The fingerprint of the cluster's certificate authority, as the token states it. */
   readonly fingerprint: string;
 }
 
@@ -50,8 +50,8 @@ export function isSpent({ expiresMs, used, uses }: JoinToken, wallMs: number): b
 }
 
 /**
- * Adds a join token. Spent tokens stay until their room is needed, so that their refusal has the right
- * reason.
+ * Adds a join token. Tokens that are used up or expired stay until their room is needed, so that a join with
+ * one of them is refused with the right reason.
  */
 export function decideToken(table: HostsView, token: JoinToken, wallMs: number): Decision {
   const all = table.listTokens();
@@ -137,6 +137,9 @@ function isSame(host: Host, { isReplica }: Applicant, keys: HostKeys | undefined
   return host.isReplica === isReplica && hasSameKeys;
 }
 
+/**
+ * Returns the stored token if it admits the applicant, and otherwise throws `unauthorized` with the reason.
+ */
 export function validToken(
   table: HostsView,
   shown: ShownToken,
@@ -213,6 +216,7 @@ export function placeFor(
   return undefined;
 }
 
+/** Refuses an address that is one of the names under which the whole cluster is reached. */
 function demandOwnName({ cluster }: HostsView, address: string, argument: string): void {
   if (cluster === undefined || ![...cluster.apiNames, ...cluster.callerNames].includes(address)) return;
   throw new BatonError('already-exists', `${address} is a name of the whole cluster`, {
@@ -303,6 +307,7 @@ export function decideJoin(
       event: { kind: 'host-joined', subject: address, message: `adopted as host ${adopted.number}` },
     };
   const number = table.lastNumber + 1;
+  // Replica hosts join one at a time, so they first wait for their turn (steps.ts).
   const state = isReplica ? 'queued' : 'admitting';
   const host = {
     number,

@@ -1,7 +1,8 @@
 /**
  * One leader's record of the agents, the processes that manage the hosts of `baton host`. An agent keeps
- * calling the leader for its configuration, and reports the version that it has applied. From these calls
- * follows whether it is live or stalled (facts.ts). Times are monotonic.
+ * calling the leader for its configuration, and reports the version that it has applied. That is a version of
+ * the replicated table of hosts. These calls show whether an agent is live, and whether it is stalled, which
+ * means that it fails to apply a version (facts.ts). Times are monotonic.
  */
 import { limits } from '../../lib/limits.ts';
 import type { Fence } from '../model/fence.ts';
@@ -38,9 +39,9 @@ interface Agent {
   applied: number;
   /** The oldest configuration that the agent has not applied, and when it first called without it. */
   owed?: { readonly version: number; readonly sinceMs: number } | undefined;
-  /** The run before that of `report`. */
+  /** The id of the agent's start before the one that `report` is from. */
   formerRun?: string | undefined;
-  /** When that run last called again. */
+  /** When an agent with that earlier id last called again, which shows that two agents run. */
   duplicatedMs?: number;
   openCalls: number;
   lastMs: number;
@@ -101,8 +102,8 @@ export class Agents {
 
   /**
    * Returns the facts about a host's agent.
-   * @param isWorkerAlive gives the agent more time, because its host runs, and it may be restarting, or
-   * waiting for a replica that lost power
+   * @param isWorkerAlive whether the host's worker reports. The host is then running, so its agent gets more
+   * time: it may be restarting, or waiting for a replica that lost power
    */
   factsOf(number: number, isWorkerAlive: boolean, nowMs: number): AgentFacts {
     const agent = this.#agents.get(number);

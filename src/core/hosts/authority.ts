@@ -13,6 +13,7 @@ export function isReplacementDue({ phase, issuer }: Authorities, wallMs: number)
   return phase === 'stable' && issuer.expiresMs - wallMs < limits.authorityReserveMs;
 }
 
+/** Returns the decision that enters the phase `next`. */
 function entered(
   table: HostsView,
   cluster: HostsCluster,
@@ -27,8 +28,10 @@ function entered(
 }
 
 /**
- * Begins the first phase.
- * @param successor the new authority, with the one cross-certificate that the present authority has signed
+ * Begins the first phase. In `Authorities`, `issuer` signs the hosts' certificates, and `other` is trusted
+ * beside it.
+ * @param successor the new authority, with one cross-certificate: a certificate for its key that the present
+ * authority has signed
  */
 export function beginReplacement(table: HostsView, cluster: HostsCluster, successor: Authority): Decision {
   const { issuer } = cluster.authorities;
@@ -62,7 +65,8 @@ export function nextPhase(table: HostsView, cluster: HostsCluster): Decision {
   }
   if (phase === 'issuing') {
     const next = entered(table, cluster, { phase: 'dropping', issuer }, `hosts drop ${other.fingerprint}`);
-    // Join tokens that pin the old authority admit no host any more, so they must not be listed as valid.
+    // A join token contains the fingerprint of an authority. Those with the old one admit no host any more,
+    // so they must not be listed as valid.
     const voided = table.listTokens().filter(({ fingerprint }) => fingerprint !== issuer.fingerprint);
     return { ...next, edit: { ...next.edit, droppedTokens: voided.map(({ hash }) => hash) } };
   }

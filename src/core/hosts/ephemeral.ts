@@ -2,6 +2,9 @@
  * Decides when the leader removes a dead ephemeral host, which is one that joined with a token of `baton host
  * token --ephemeral`. control-plane/hosts/ephemeral.ts calls it. Times are monotonic.
  *
+ * A host's agent is the process that manages it. A volume is a directory in which a function stores data on
+ * that host.
+ *
  *   EH1  A host is dead while neither its agent, nor its worker, nor one of its data planes reports.
  *   EH2  Only time in which one leader could have received their reports counts. A new term, a pause and a
  *        lost bus restart the count.
@@ -66,6 +69,7 @@ export class DeadHosts {
   }
 }
 
+/** Decides the removal of a dead ephemeral host at whose address another machine wants to join. */
 export function decideReplacement(facts: Facts, host: Host): Decision | undefined {
   return removalOf(facts, host, 'it is ephemeral and dead, and another machine joins at its address');
 }

@@ -22,6 +22,7 @@ export interface AgentFacts {
   readonly issuer: string;
 }
 
+/** The facts about one replica that is a member of the Raft group. */
 export interface MemberFacts {
   readonly id: ReplicaId;
   /** This is false while the replica is being added. */
@@ -34,14 +35,17 @@ export interface Facts {
   readonly wallMs: number;
   readonly members: readonly MemberFacts[];
   /**
-   * The reason why the queue of asynchronous calls is not on exactly the servers of `queueServersOf` yet, or
-   * undefined if it is.
+   * The queue of asynchronous calls should be stored on exactly the NATS servers that `queueServersOf`
+   * (steps.ts) returns. This is the reason why it is not yet, or undefined if it is.
    */
   readonly queueWaitsFor: string | undefined;
-  /** Whether no other server than those has a part in the queue. */
+  /** Whether the queue has left all NATS servers on which it should not be. */
   readonly isQueueEvacuated: boolean;
   readonly agentOf: (host: Host) => AgentFacts;
-  /** Returns the drain of the host's worker, or undefined if the leader knows no such worker. */
+  /**
+   * Returns the progress of moving the sandboxes off the host's worker, or undefined if the leader knows no
+   * such worker.
+   */
   readonly drainOf: (host: Host) => DrainRow | undefined;
 }
 

@@ -89,9 +89,11 @@ export function givenUpServersOf({ table, members }: Pick<Facts, 'table' | 'memb
     .map(natsServerOf);
 }
 
+/** Whether a replica host is in the middle of joining or leaving the group of replicas (HS2). */
 export const isChangingReplica = ({ isReplica, state }: Host): boolean =>
   isReplica && (state === 'admitting' || state === 'starting' || state === 'retiring' || state === 'retired');
 
+/** Puts the host into a state. With `isShared`, the configurations of all hosts change. */
 function moved(host: Host, state: HostState, isShared: boolean): Decision {
   return { edit: { isShared, hosts: [{ ...host, state }] } };
 }
@@ -226,6 +228,7 @@ export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Deci
   return { event: { kind: 'host-leaving', subject: host.address, message }, ...decision };
 }
 
+/** Refuses the removal of a replica host unless a majority of the remaining replicas is live. */
 function demandMajority({ table, members }: Facts, host: Host): void {
   const staying = table.list().filter((other) => other !== host && other.isReplica && !isLeaving(other));
   const memberOf = (other: Host): Facts['members'][number] | undefined =>

@@ -1,7 +1,7 @@
 /**
- * Budgets model Let's Encrypt's rate limits (https://letsencrypt.org/docs/rate-limits/) as token buckets, so
- * that steps.ts delays an order that would exceed one. A bucket is stored in the replicated state as the time
- * at which it is full again, so a full one needs no row.
+ * Budgets model Let's Encrypt's rate limits (https://letsencrypt.org/docs/rate-limits/) as token buckets. An
+ * order is a request for a certificate, and steps.ts delays one that would exceed a limit. A bucket is stored
+ * in the replicated state as the time at which it is full again, so a full one needs no row.
  */
 import { limits } from '../../lib/limits.ts';
 
@@ -17,6 +17,7 @@ export interface Budget {
   readonly text: string;
 }
 
+/** The time at which each bucket is full again, by the budget's name. */
 export type Budgets = ReadonlyMap<string, number>;
 
 export const ORDERS: Budget = {
@@ -26,7 +27,10 @@ export const ORDERS: Budget = {
   text: `${limits.certificateOrders} orders in 3 hours`,
 };
 
-/** This is baton's own limit, so that short-lived previews do not use up the budget of their domain. */
+/**
+ * The budget for the host names of tags (named revisions) and previews (temporary copies of functions). It is
+ * baton's own limit, so that such short-lived names do not use up the budget of their domain.
+ */
 export const TAGS: Budget = {
   name: 'tags',
   size: limits.tagCertificates,

@@ -1,12 +1,15 @@
 /**
- * The results of checking whether a host name leads to this cluster, which steps.ts requires before it orders
- * a certificate. host-check.ts does the checks. The results are not replicated, so a new leader checks again.
+ * The results of checking whether a host name leads to this cluster. steps.ts requires that before it asks a
+ * certificate authority for a certificate, which is called an order. host-check.ts does the checks. The
+ * results are not replicated, so a new leader checks again.
  */
 
 export interface CheckResult {
   /** The problem that prevents an order, or empty if the host leads here. */
   readonly problem: string;
-  /** This is set if one of the host's addresses does not respond, so that a validation may fail. */
+  /**
+   * This is set if one of the host's addresses does not respond, so that the authority's own check may fail.
+   */
   readonly warning?: string | undefined;
 }
 

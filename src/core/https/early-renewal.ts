@@ -1,15 +1,16 @@
 /**
- * The decision for `baton cert renew`. It makes the next order for a host name due, and leaves the present
- * certificate in service. steps.ts then plans the order like any other.
+ * The decision for `baton cert renew`. An order is a request to the certificate authority for a host name's
+ * certificate. This file makes the next order due, and leaves the present certificate in service. steps.ts
+ * then plans the order like any other.
  */
 import { BatonError } from '../../lib/errors.ts';
 import type { HttpsEdit } from '../model/cluster/https.ts';
 import { Steps, type Facts } from './steps.ts';
 
 /**
- * Returns the edit that requests the renewal. It ends the host's wait after a failure, but not one for a rate
- * limit.
- * @throws BatonError if the host's certificates are not ordered
+ * Returns the edit of the replicated state that requests the renewal. It ends the host's wait after a failed
+ * order, but not a wait for a rate limit.
+ * @throws BatonError if baton does not obtain this host's certificates, for example because they are uploaded
  */
 export function earlyRenewal(facts: Facts, host: string): HttpsEdit {
   const { table, wallMs } = facts;

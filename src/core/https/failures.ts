@@ -1,6 +1,7 @@
 /**
- * Decides the waits after a failed request to the certificate authority (ACME). A backoff delays the order of
- * one host, and a pause delays all requests. Both are replicated, so they outlast failovers and restarts.
+ * Decides the waits after a failed request to the certificate authority (ACME). An order is the process of
+ * obtaining one host name's certificate. A backoff delays the order of one host, and a pause delays all
+ * requests. Both are replicated, so they outlast failovers and restarts.
  *
  * A `Retry-After` with 429 or 503 holds for all hosts, unless the authority's message names the host or its
  * domain.
@@ -45,8 +46,9 @@ const MAX_POLL_MS = MINUTE_MS;
 const USUAL_POLL_MS = 10_000;
 
 /**
- * Returns the interval between two polls of an order. ZeroSSL sends a day for a validation that ends within
- * minutes (https://github.com/acmesh-official/acme.sh/issues/6221).
+ * Returns the interval between two polls of an order. A long `Retry-After` is not obeyed, because ZeroSSL
+ * sends one of a day for a validation that ends within minutes
+ * (https://github.com/acmesh-official/acme.sh/issues/6221).
  */
 export function pollIntervalMs(retryAfterMs = 0): number {
   return retryAfterMs > MAX_POLL_MS ? USUAL_POLL_MS : retryAfterMs;
@@ -59,6 +61,10 @@ export function isWaiting(backoff: Backoff | undefined, wallMs: number): backoff
   );
 }
 
+/**
+ * Returns the wait after one more failure. It doubles with each, unless `leastMs` gives its length, and a
+ * longer `Retry-After` goes before both.
+ */
 function next(before: Backoff | undefined, failure: AcmeFailure, wallMs: number, leastMs = 0): Backoff {
   const { kind, reason, retryAfterMs } = failure;
   const isRateLimit = kind === 'rate-limit';
@@ -75,6 +81,7 @@ function next(before: Backoff | undefined, failure: AcmeFailure, wallMs: number,
   return { failures, sinceMs: wallMs, untilMs, reason: reason.slice(0, limits.acmeReasonChars), isRateLimit };
 }
 
+/** The stored state at the time of a failure. */
 export interface Failed {
   readonly account: AcmeAccount;
   readonly pause: Backoff | undefined;
@@ -130,8 +137,8 @@ export function afterFailure(failed: Failed, failure: AcmeFailure, wallMs: numbe
 }
 
 /**
- * Returns the edit after a failed request for advice on a renewal. That only delays the next such request,
- * unless the failure concerns all requests.
+ * Returns the edit after a failed request for advice, which is the authority's suggestion of when to renew a
+ * certificate. The failure only delays the next such request, unless it concerns all requests.
  */
 export function afterAdviceFailure(
   { order, pause }: Pick<Failed, 'order' | 'pause'>,

@@ -1,7 +1,7 @@
 /**
- * Recognizes the host names that public certificate authorities refuse, so that steps.ts places no order for
- * them, and can explain why. A private authority may certify any name. An authority is identified by the URL
- * of its ACME directory.
+ * Recognizes the host names that public certificate authorities refuse, so that steps.ts requests no
+ * certificate for them, and can explain why. A private authority may certify any name. An authority is
+ * identified by the URL of its ACME directory, which is the entry point of its API.
  */
 
 /** Matches the directories of Let's Encrypt, ZeroSSL, Google Trust Services and SSL.com. */

@@ -1,7 +1,7 @@
 /**
- * Decides when the certificate of a host name is renewed, and when one that nothing renews is reported. An
- * authority may give advice, which is a window for the renewal (RFC 9773). steps.ts plans the orders by these
- * times.
+ * Decides when the certificate of a host name is renewed, and when a warning begins for one that baton cannot
+ * renew, such as an uploaded one. A certificate authority may give advice, which is a window of time for the
+ * renewal (RFC 9773). steps.ts plans its requests for certificates by these times.
  */
 import { hashLane } from '../../lib/lanes.ts';
 import type { Certificate, RenewalAdvice } from '../model/cluster/https.ts';
@@ -10,6 +10,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
+/** The times of a certificate. `storedMs` is when the cluster stored it. */
 type Dated = Pick<Certificate, 'fingerprint' | 'notBeforeMs' | 'notAfterMs' | 'storedMs'>;
 
 /**
@@ -35,6 +36,7 @@ export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wa
   if (advice?.window === undefined) return Math.ceil(Math.max(earliestMs, notAfterMs - lifetimeMs / 3));
   const { startMs, endMs } = advice.window;
   const chosenMs = startMs + ((endMs - startMs) * hashLane(fingerprint)) / 2 ** 32;
+  // Whatever the advice, the renewal begins while a sixth of the lifetime is left.
   return Math.ceil(Math.max(earliestMs, Math.min(chosenMs, notAfterMs - lifetimeMs / 6)));
 }
 
@@ -50,16 +52,16 @@ export function adviceOf(
 }
 
 /**
- * Returns from when a certificate that nothing renews is reported: in its last 30 days, or the last quarter
- * of a short life.
+ * Returns when the warning begins for a certificate that baton cannot renew: in its last 30 days, or in the
+ * last quarter of a short life.
  */
 export function warningMsOf({ notBeforeMs, notAfterMs }: Dated): number {
   return notAfterMs - Math.min(30 * DAY_MS, (notAfterMs - notBeforeMs) / 4);
 }
 
 /**
- * Returns from when the hosts of an uploaded certificate are ordered. The operator has the first two thirds
- * of the warning to replace it.
+ * Returns when baton begins to request certificates of its own for the host names of an uploaded one. That is
+ * after two thirds of the warning period, so that the operator has time to upload a replacement first.
  */
 export function successorMsOf(uploaded: Dated): number {
   return Math.ceil(uploaded.notAfterMs - (uploaded.notAfterMs - warningMsOf(uploaded)) / 3);

@@ -2,6 +2,9 @@
  * Builds the rows of `baton cert list`: one for each certificate, and one for each host name that needs a
  * certificate and has none. A row's state follows from the next step that steps.ts would take. The metrics
  * count the same rows.
+ *
+ * An order is the process of obtaining a certificate from the certificate authority. A route leads a host
+ * name to a function, and a wanted host is a name that needs a certificate.
  */
 import { wildcardOf } from '../model/functions/host-route.ts';
 import type { Certificate } from '../model/cluster/https.ts';
@@ -127,6 +130,9 @@ function progressOf({ table, checks }: Facts, steps: Steps, wanted: WantedHost):
   };
 }
 
+/**
+ * Returns the state of a certificate. `user` is a host that gets it and leads to a function, if there is one.
+ */
 function stateOf(
   facts: Facts,
   steps: Steps,

@@ -4,6 +4,10 @@
  * and completes it. Later it asks the authority for advice on the renewal. Each step follows from the
  * replicated state and the recent checks, so any leader can continue.
  *
+ * An order is the process of obtaining one certificate, and "a host is ordered" means that one is requested
+ * for that name. A route leads a host name to a function. A tag names a revision, and a preview is a
+ * temporary copy of a function. Both have host names of their own.
+ *
  *   CO1  Only a host of a route, a tag or a preview is ordered, and only while the account is enabled.
  *   CO2  An order needs a recent check that the host leads to this cluster.
  *   CO3  One order is placed at a time, and stored before the next, so a failover loses at most one.
@@ -30,6 +34,10 @@ export interface Facts {
   readonly wallMs: number;
 }
 
+/**
+ * A step to carry out. For `place`, `charges` are the rate limits that the order counts against, and
+ * `replaces` is the authority's id of the certificate that it renews, or empty.
+ */
 export type Action =
   | { readonly kind: 'check' }
   | { readonly kind: 'place'; readonly charges: readonly Budget[]; readonly replaces: string }
@@ -38,7 +46,10 @@ export type Action =
 
 export interface Wait {
   readonly kind: 'wait';
-  /** With `not-due` the host has its certificate, and with `upload` it cannot be ordered. */
+  /**
+   * With `not-due` the host has its certificate. With `upload` baton cannot obtain one, so the operator must
+   * upload it.
+   */
   readonly cause: 'not-due' | 'upload' | 'dns' | 'rate-limit' | 'failure';
   readonly reason: string;
   readonly untilMs: number;
@@ -47,7 +58,10 @@ export interface Wait {
 }
 
 const CHECK_VALID_MS = 60_000;
-/** An address that comes and goes causes no more than one order in this time. */
+/**
+ * If one of a host's addresses fails and recovers repeatedly, that causes no more than one order in this
+ * time.
+ */
 const RETRY_AFTER_REPAIR_MS = 60_000;
 const CHECKS_AT_ONCE = 16;
 const REQUESTS_AT_ONCE = 4;
@@ -76,6 +90,7 @@ export class Steps {
     this.#facts = facts;
   }
 
+  /** Returns the host's next step, or the reason why it waits. */
   of(wanted: WantedHost): Action | Wait {
     const { table, wallMs } = this.#facts;
     const { host } = wanted;
@@ -136,6 +151,7 @@ export class Steps {
     return this.#uploadEndMs(host) > this.#facts.wallMs;
   }
 
+  /** Returns why no certificate can be ordered for the host, or undefined if one can. */
   #obstacleTo({ host, isTag }: WantedHost): string | undefined {
     if (host.startsWith('*.')) return 'a wildcard cannot be ordered';
     const refusal = this.#refusalOf(host);
@@ -171,6 +187,9 @@ export class Steps {
     return wait('not-due', '', Math.min(askMs, renewalMsOf(certificate, advice, wallMs)));
   }
 
+  /**
+   * Returns the next step for a host that needs a new order: a check, a wait, or the placing of the order.
+   */
   #towardsOrder(wanted: WantedHost, account: AcmeAccount, renewed: Certificate | undefined): Action | Wait {
     const { table, checks, wallMs } = this.#facts;
     const { host } = wanted;
@@ -197,8 +216,9 @@ export class Steps {
   }
 
   /**
-   * Returns the budgets (budgets.ts) that an order is charged to. Let's Encrypt exempts renewals from its
-   * limits on orders and domains. Early ones count against that of the host.
+   * Returns the budgets that an order is charged to, which model the authority's rate limits (budgets.ts).
+   * Let's Encrypt exempts renewals from its limits on orders and domains. A renewal that a user has requested
+   * early counts against the limit of its host.
    */
   #budgetsOf({ host, isTag }: WantedHost, isRenewal: boolean): Budget[] {
     const { table, registeredDomain } = this.#facts;

@@ -1,7 +1,8 @@
 /**
- * The leader's index of the host names that need a certificate. They come from the functions' host routes,
- * and from the addresses of tags and previews under the data planes' domains. orders.ts updates it, and
- * steps.ts plans the orders.
+ * The leader's index of the host names that need a certificate. They come from the functions' setting
+ * `routes`, which leads host names to a function. Tags (named revisions) and previews (temporary copies of
+ * functions) also have host names, under the data planes' domains. orders.ts updates the index, and steps.ts
+ * plans the requests to the certificate authority.
  */
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import { joinAddress } from '../model/functions/address.ts';
@@ -81,7 +82,8 @@ export class WantedHosts {
       ...(settings?.preview ? [name] : []),
       ...tags.map((tag) => joinAddress(name, tag.name)),
     ];
-    // Authorities publish the names that they certify, and an internal function is hidden.
+    // Authorities publish the names that they certify. The names of an internal function must stay hidden, so
+    // its tags and previews get no certificate.
     const tagged = settings?.access === 'internal' ? [] : addresses;
     return [
       ...[...new Set(routed)].map((host) => ({ host, isTag: settings?.preview !== undefined })),

@@ -12,6 +12,7 @@ export class ArtifactIndex {
   /** The artifacts that have several parts. */
   readonly #lists = new Map<Digest, { readonly parts: readonly Digest[]; readonly uses: number }>();
 
+  /** Counts the archives of a revision that was added (1) or removed (-1). */
   count(sandbox: SandboxSpec, change: 1 | -1): void {
     for (const part of partsOf(sandbox)) {
       const uses = (this.#archives.get(part) ?? 0) + change;
@@ -26,6 +27,7 @@ export class ArtifactIndex {
     else this.#lists.delete(artifact);
   }
 
+  /** Whether a revision uses this archive. */
   names(archive: Digest): boolean {
     return this.#archives.has(archive);
   }
@@ -34,6 +36,7 @@ export class ArtifactIndex {
     return this.#archives.keys();
   }
 
+  /** Returns the parts of an artifact, or undefined if it is one archive or no revision uses it. */
   listOf(artifact: Digest): readonly Digest[] | undefined {
     return this.#lists.get(artifact)?.parts;
   }

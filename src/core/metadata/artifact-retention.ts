@@ -8,8 +8,8 @@ import { limits } from '../../lib/limits.ts';
 import { lacksInodes, type DiskSpace } from '../worker/cache-policy.ts';
 
 /**
- * A disk is short below this free space. It is twice that at which workers on the same disk drop their cache,
- * so that dead artifacts go first.
+ * A disk is short below this free space, or below a tenth of its size if that is more. Workers on the same
+ * disk drop their cache at half of this, so the replica's unused artifacts are deleted first.
  */
 const SHORT_BYTES = 2 * 2 ** 30;
 
@@ -20,8 +20,8 @@ function lacksBytes({ freeBytes, totalBytes }: DiskSpace): boolean {
 }
 
 /**
- * Whether a function must give up old revisions: the disk is short, revisions are a main cause, and the
- * function has a part in that.
+ * Whether a function must give up old revisions: the disk is short, revisions take over a third of it, and
+ * this function's take over a hundredth.
  * @param namedBytes the size of the artifacts of all revisions
  * @param ownBytes the size of those of this function
  */
@@ -30,8 +30,8 @@ export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: numbe
 }
 
 /**
- * The parts of deployments in progress, which must not be removed. A reservation ends when revisions name all
- * its parts, or when its time is up.
+ * The archives (parts of artifacts) of deployments in progress, which must not be removed. A reservation ends
+ * when revisions use all its parts, or when its time is up.
  */
 export class PartReservations {
   /** The reserved lists of parts, by their joined digests, oldest first. */
@@ -85,6 +85,7 @@ export class ArtifactRetention {
     return this.#retired.size > 0;
   }
 
+  /** Call this when a deployment has stored the artifact, or asked for it. */
   onRequested(digest: Digest, nowMs: number): void {
     this.#usedMs.set(digest, nowMs);
     this.#awaited.add(digest);
@@ -111,6 +112,7 @@ export class ArtifactRetention {
     yield* this.#usedMs.keys();
   }
 
+  /** Call this when no revision uses the artifact. If one did before, the artifact is now retired. */
   onUnnamed(digest: Digest, nowMs: number): void {
     if (!this.#named.delete(digest)) return;
     this.#retired.add(digest);
@@ -123,6 +125,7 @@ export class ArtifactRetention {
       this.forget(digest);
   }
 
+  /** Returns for how long the artifact has been unused, or 0 if a revision uses it. */
   idleMs(digest: Digest, nowMs: number): number {
     if (this.#named.has(digest)) return 0;
     return nowMs - Math.max(this.#sinceMs, this.#usedMs.get(digest) ?? this.#sinceMs);

@@ -24,6 +24,7 @@ export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
   readonly #records: AuditRecord[] = [];
   /** The number of each token's records. */
   readonly #counts = new Map<string, number>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   /** The records, oldest first. Later commands change this array. */
@@ -52,6 +53,7 @@ export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
     this.#trim();
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint({ records }: AddAudit): number {
     return hashLane(canonical(records));
   }
@@ -77,6 +79,7 @@ export class AuditTable implements ReplicatedTable<AddAudit, Snapshot> {
     return entries;
   }
 
+  /** Adds records from a backup at their places in time, except those that the list already has. */
   #merge(records: readonly AuditRecord[]): void {
     const times = new Set(records.map(({ wallMs }) => wallMs));
     const known = new Set(this.#records.filter(({ wallMs }) => times.has(wallMs)).map(canonical));

@@ -25,6 +25,7 @@ export class CallStoreTable implements ReplicatedTable<NoteCallStore, Snapshot> 
     return { outcome: { kind: 'done' } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint({ note }: NoteCallStore): number {
     return hashLane(note.stream);
   }

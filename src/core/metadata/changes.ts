@@ -4,6 +4,9 @@
  * command would do. The main revision is the one with the most traffic. A canary is a revision that gets
  * traffic in steps, beside its baseline.
  *
+ * Routes give each revision a percentage of the traffic, and a tag is a name for a revision. The settled
+ * routes are the last ones that have served. The leader's verdict passes or fails one step of a canary.
+ *
  * A deployment adds a revision, unless one with traffic or a tag already has the same specification. Older
  * revisions are pruned, except the latest ones, all with traffic or a tag, those of the settled routes
  * (settled-routes.ts), and the one that a rollback returns to.
@@ -95,6 +98,8 @@ function trafficAfter(
   const isThird = number !== running?.revision && number !== running?.baseline;
   if (running !== undefined) {
     const { steps, stepMs } = running;
+    // The canary continues if the same deployment is repeated, or if a third revision is deployed without
+    // traffic.
     const isRepeated = number === running.revision && canonical(plan) === canonical({ steps, stepMs });
     if (isRepeated || (isThird && percent === 0))
       return { from: current, routes: current.routes, canary: running };
@@ -144,6 +149,10 @@ export function atBaseline(record: FunctionRecord): FunctionRecord {
   return withPrevious(record, { ...record, routes: splitOf(record, running, 0) }, {});
 }
 
+/**
+ * Returns the record after the leader's verdict: the canary takes its next step, or its baseline gets all
+ * traffic.
+ */
 function judged(current: FunctionRecord, verdict: CanaryVerdict, index: number): FunctionRecord {
   const running = runningCanary(current);
   if (running?.revision !== verdict.revision) return current;
@@ -155,8 +164,8 @@ function judged(current: FunctionRecord, verdict: CanaryVerdict, index: number):
 }
 
 /**
- * Returns a revision in use with the same specification, if there is one. The deployment then adds no new
- * one.
+ * Returns a revision with traffic or a tag that has the same specification, if there is one. The deployment
+ * then adds no new revision.
  */
 export function revisionInUse(
   record: FunctionRecord,
@@ -246,8 +255,9 @@ function revisionBefore({ routes, revisions, previous }: FunctionRecord): Revisi
 }
 
 /**
- * Updates the list of earlier main revisions. After a rollback to one of them, those that came after it are
- * no targets of another rollback.
+ * Updates `previous`, the list of earlier main revisions. A return to one of them counts as a rollback, and
+ * drops it and the later ones from the list. With `isReversible` it does not, so a rollback can undo the
+ * return.
  */
 function withPrevious(
   current: FunctionRecord | undefined,
@@ -301,6 +311,7 @@ function inOrder(routes: readonly Route[]): readonly Route[] {
   return routes.toSorted((a, b) => b.percent - a.percent || b.revision - a.revision);
 }
 
+/** Drops the revisions before the latest `keep`, except those that the header lists. */
 function pruned(record: FunctionRecord, keep: number): FunctionRecord {
   const from = record.revisions.length - keep;
   if (from <= 0) return record;

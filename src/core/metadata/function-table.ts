@@ -3,6 +3,11 @@
  * interface). It checks each command against the limits, the quotas and the host routes of other functions.
  * changes.ts computes the next record. The table also indexes the archives of code that revisions use, so
  * that replicas know which to keep.
+ *
+ * Routes divide a function's traffic among its revisions, whereas a host route leads a host name to the
+ * function. A quota limits all functions whose names begin with a prefix, and an API token may be limited to
+ * such a prefix. A generation counts a function's changes. Format 1 is the first stored format, which old
+ * logs still have.
  */
 import { assert } from '../../lib/assert.ts';
 import {
@@ -51,7 +56,7 @@ interface Snapshot {
   readonly lastId?: number;
 }
 
-/** This step of revision ids is one second of a leader's clock. */
+/** A revision id is derived from a leader's clock, and ids that are this far apart are one second apart. */
 const MAX_ID_STEP = 1_000_000;
 
 export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
@@ -71,6 +76,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   /** The sorted list, cached for clients that poll it. */
   #sorted: readonly FunctionRecord[] | undefined = undefined;
   #specIndex = 0;
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
   #digest = 0;
   #lastId = 0;
@@ -175,9 +181,10 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   /**
-   * Returns the id for a new revision, from the one that the leader has proposed. Ids rise, also within one
-   * millisecond. If the leader's clock is far behind, the step comes from the proposal, so that two copies of
-   * this state choose different ids.
+   * Returns the id for a new revision, from the one that the leader has proposed by its clock. Ids must rise,
+   * so a proposal that is too low is replaced by the last id plus a step. If the leader's clock is far
+   * behind, that step is derived from the proposal. Two clusters that continue from copies of this state then
+   * still choose different ids.
    */
   #assignId(proposed: RevisionId | undefined): RevisionId | undefined {
     if (proposed === undefined) return undefined;
@@ -186,6 +193,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return revisionId(this.#lastId);
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint(command: Command): number {
     const { requestId: _id, ...content } = command;
     if (content.kind === 'put-function') {
@@ -236,6 +244,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return backupEntries(this.list());
   }
 
+  /** Adds one revision from a backup. The function exists only once its last revision has come. */
   #restoreRevision(command: RestoreRevision, index: number, bounds: MetadataLimits): Executed {
     const { name } = command;
     const generation = this.#byName.get(name)?.generation;
@@ -321,12 +330,16 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
     return overQuota ? { outcome: overQuota } : this.#replace(current, record, { revision });
   }
 
+  /** Stores the routes that last served (settled-routes.ts), unless they stay as they are. */
   #settle(current: FunctionRecord, settled: SettledRoutes | undefined, index: number): Executed {
     if (settled === undefined) return { outcome: { kind: 'done' } };
     return this.#amend(current, { ...current, settled }, index);
   }
 
-  /** Stores a fact that the leader has observed. It is no new generation. */
+  /**
+   * Stores a fact that the leader has observed. It is no change by a user, so the function's generation
+   * stays.
+   */
   #amend(current: FunctionRecord, settledRecord: FunctionRecord, index: number): Executed {
     this.#remove(current);
     this.#put(settledRecord);

@@ -16,6 +16,7 @@ interface Header {
   readonly version: number;
   /** The version of the last edit that changed the configuration of all hosts. */
   readonly sharedVersion: number;
+  /** The highest number that a host has had. Numbers are not used again. */
   readonly lastNumber: number;
   readonly cluster?: HostsCluster | undefined;
 }
@@ -41,6 +42,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
   readonly #tokens = new Map<string, JoinToken>();
   /** The numbers of present and removed hosts, by the hash of their agent's secret. */
   readonly #bySecret = new Map<string, number>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   get version(): number {
@@ -55,7 +57,9 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return this.#header.lastNumber;
   }
 
-  /** The settings for all hosts. They are undefined before `InitHosts`. */
+  /**
+   * The settings for all hosts. They are undefined before the API call `InitHosts` has set up the cluster.
+   */
   get cluster(): HostsCluster | undefined {
     return this.#header.cluster;
   }
@@ -113,6 +117,7 @@ export class HostTable implements ReplicatedTable<EditHosts, Snapshot> {
     return { outcome: { kind: 'done' } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint({ version, edit }: EditHosts): number {
     return hashLane(canonical({ version, edit }));
   }

@@ -2,6 +2,9 @@
  * The replicated table of HTTPS for callers: the ACME account, the certificates, and the state of their
  * orders (table.ts describes the interface). It only stores the edits that the leader decides (core/https).
  * Private keys are ciphertext.
+ *
+ * ACME is the protocol of certificate authorities, and an order is the process of obtaining one certificate.
+ * A pause delays all requests to the authority, and a budget tracks one of its rate limits.
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -28,7 +31,9 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
   readonly #budgets = new Map<string, number>();
   #account: AcmeAccount | undefined;
   #pause: Backoff | undefined;
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
+  /** The sum of the hashes of all certificates' fingerprints. */
   #fingerprints = 0;
 
   get account(): AcmeAccount | undefined {
@@ -57,8 +62,8 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
   }
 
   /**
-   * The account's thumbprint, with which data planes answer challenges. It is empty while the cluster orders
-   * nothing.
+   * The thumbprint (hash) of the account's key. Data planes need it to answer the authority's challenges,
+   * which prove that a host name leads here. It is empty while the cluster orders nothing.
    */
   get thumbprint(): string {
     return this.#account?.isEnabled === true ? this.#account.thumbprint : '';
@@ -69,7 +74,7 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
     return (this.#fingerprints + (this.thumbprint === '' ? 0 : hashLane(this.thumbprint))) >>> 0;
   }
 
-  /** Returns the certificate that was ordered for the host. */
+  /** Returns the host's certificate that was obtained from the authority, and not uploaded. */
   orderedFor(host: string): Certificate | undefined {
     return this.#certificates.named(host).find(({ isUploaded }) => !isUploaded);
   }
@@ -125,8 +130,8 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
   }
 
   /**
-   * The fingerprint omits most of the edit, because each attempt of a request has other ciphertext, and finds
-   * other rows to remove.
+   * Returns a hash that tells a retry from another command with the same request id. It omits most of the
+   * edit, because each attempt of a request has other ciphertext, and finds other rows to remove.
    */
   fingerprint({ edit: { account, certificates = [] } }: EditHttps): number {
     return hashLane([account?.directory, ...certificates.map(({ fingerprint }) => fingerprint)].join());
@@ -154,6 +159,7 @@ export class HttpsTable implements ReplicatedTable<EditHttps, Snapshot> {
     return this.#lasting().map((edit) => ({ kind: 'edit-https', requestId: NO_REQUEST, edit }));
   }
 
+  /** Returns the edits that both snapshots and backups have. */
   #lasting(): HttpsEdit[] {
     return [
       ...this.#certificates.all().map((one) => ({ certificates: [one] })),

@@ -29,6 +29,7 @@ export class KeyTable implements ReplicatedTable<Command, Snapshot> {
   readonly #functions: FunctionTable;
   readonly #index = new KeyIndex<CallerKey>();
   readonly #byName = new Map<string, CallerKey>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   constructor(functions: FunctionTable) {
@@ -39,6 +40,7 @@ export class KeyTable implements ReplicatedTable<Command, Snapshot> {
     return this.#index.size;
   }
 
+  /** A hash of all keys, with which data planes compare their copy. */
   get digest(): number {
     return this.#index.digest;
   }
@@ -80,6 +82,7 @@ export class KeyTable implements ReplicatedTable<Command, Snapshot> {
     for (const key of this.#index.of(uid)) this.#remove(key);
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint(command: Command): number {
     return hashLane(canonical({ ...command, requestId: undefined, createdMs: undefined }));
   }

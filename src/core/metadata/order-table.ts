@@ -5,6 +5,10 @@
  * traffic, or a setting. For each value, the table stores the latest command that has chosen it. The values
  * of one command share a row. metadata-state.ts consults the table for each change of a function.
  *
+ * Routes divide a function's traffic among its revisions. A canary is a revision that gets traffic in steps,
+ * and a preview is a named set of temporary copies of functions. A revision without a web process takes no
+ * requests.
+ *
  *   OR1  A command chooses values only if it is applied, but then even if it changes nothing
  *        (order-values.ts).
  *   OR2  An earlier command is refused if it would change a value that a later one has chosen.
@@ -70,6 +74,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
   readonly #rows = new Map<string, Rows>();
   /** The names whose rows are of deleted functions or previews, oldest first. */
   readonly #deleted = new Set<string>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   constructor(functions: Functions) {
@@ -160,7 +165,10 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
     if (rows.length !== stored.length || rows.some((row, i) => row !== stored[i])) this.#set(name, rows);
   }
 
-  /** The entry of `begin-command` only takes a place in the log. */
+  /**
+   * Records the deletion of a preview (OR5). A `begin-command` changes nothing: it only takes a place in the
+   * log.
+   */
   apply(command: Command): Executed {
     if (command.kind === 'delete-preview') {
       const { prefix, preview, choice } = command;
@@ -210,6 +218,7 @@ export class OrderTable implements ReplicatedTable<Command, Snapshot> {
   }
 }
 
+/** Whether the row's command has chosen this value. A row of 0.11 has no list, and stands for all values. */
 const holds = ({ values }: LatestChoice, value: ValueName): boolean => values?.includes(value) ?? true;
 
 const patternOf = (prefix: string, preview: string): string => `${prefix}*--${preview}`;
@@ -225,8 +234,8 @@ function patternsOf(name: FunctionName, preview: string): string[] {
 }
 
 /**
- * Whether the function's choice of traffic may still fail. No entry records the start of its first routes, or
- * of a revision without a web process.
+ * Whether the function's choice of traffic may still fail. That is always assumed for its first routes, and
+ * for a revision without a web process, because no log entry records their start.
  */
 function isOpen(record: FunctionRecord | undefined): boolean {
   if (record === undefined) return false;
@@ -238,6 +247,7 @@ function isOpen(record: FunctionRecord | undefined): boolean {
   );
 }
 
+/** Whether the leader has seen that the function's present routes do not start. */
 function isUnstarted(record: FunctionRecord | undefined, { unstartedAt }: Order): boolean {
   return record !== undefined && record.specIndex === unstartedAt;
 }
@@ -256,7 +266,8 @@ function withdrawsCanary(rows: Rows, order: Order | undefined, { before, after }
 function afterReplacement(rows: Rows, order: Order, { before, after }: Step): Rows {
   if (!rows.some((row) => row.isTentative) || !changedValues(before, after).includes('traffic')) return rows;
   if (isUnstarted(before, order)) return rows.filter((row) => !row.isTentative);
-  // The command of such a choice has not succeeded, and now succeeds only if the new routes serve.
+  // With `isChoice`, the replaced routes came from a rollback or a change of traffic whose command has not
+  // succeeded. That command now succeeds only if the new routes serve, so its rows lose the traffic.
   if (before?.settled?.isChoice !== true) return madeFirm(rows);
   return madeFirm(rows.flatMap((row) => (row.isTentative ? without(row, ['traffic']) : [row])));
 }

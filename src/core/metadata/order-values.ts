@@ -53,8 +53,8 @@ export function valuesToChange(current: State, command: FunctionCommand, { state
 }
 
 /**
- * Returns the values that a command has chosen: those that it has changed or stated. An edit of access rules
- * chooses only access rules, and any secrets that it states.
+ * Returns the values that a command has chosen: those that it has changed or stated. A command that changes
+ * only the settings on who may call chooses no other stated values than such settings and secrets.
  */
 export function chosenValues(before: State, after: State, stated: readonly ValueName[]): ValueName[] {
   const changed = changedValues(before, after);
@@ -68,8 +68,8 @@ function isOnlyAccess(changed: readonly ValueName[]): boolean {
 }
 
 /**
- * Whether an entry of 0.11 has chosen all values. Otherwise it has chosen none. The hashes of logs depend on
- * this rule.
+ * Whether a log entry that release 0.11 wrote counts as choosing all values. Otherwise it chooses none. This
+ * rule must not change, or old logs would be replayed to another state.
  */
 export function choosesAll(command: FunctionCommand, before: State, after: State): boolean {
   const changed = changedValues(before, after).filter((value) => value !== 'preview');

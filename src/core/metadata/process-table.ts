@@ -1,7 +1,8 @@
 /**
- * The replicated names of workers and data planes (table.ts describes the interface). With them a leader can
- * report whose logs and counts are missing, although it has never had a message from those processes.
- * known-processes.ts in the leader decides the rows.
+ * The replicated names of workers and data planes (table.ts describes the interface). Function logs and
+ * counts of requests are collected from those processes. With the names, a new leader can report whose data
+ * is missing, although it has never had a message from them. known-processes.ts in the leader decides the
+ * rows.
  */
 import { addLanes, hashLane, hashText, subtractLanes, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -21,13 +22,17 @@ export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
   readonly kinds = ['put-processes'] as const;
   /** The rows, in the order of their last change. */
   readonly #rows = new Map<string, KnownProcess>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   list(): readonly KnownProcess[] {
     return [...this.#rows.values()];
   }
 
-  /** A full table drops the process that was lost first. If none is lost, it takes no new one. */
+  /**
+   * Stores the rows. A full table drops the process whose loss was recorded first. If none is lost, it takes
+   * no new one.
+   */
   apply({ processes }: PutProcesses): Executed {
     for (const row of processes) {
       this.#delete(this.#rows.get(processKey(row)));
@@ -37,6 +42,7 @@ export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
     return { outcome: { kind: 'done' } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint({ processes }: PutProcesses): number {
     return hashLane(canonical(processes));
   }
@@ -53,7 +59,7 @@ export class ProcessTable implements ReplicatedTable<PutProcesses, Snapshot> {
     return this.#lanes;
   }
 
-  /** A backup has no rows, because it has neither logs nor counts. */
+  /** A backup has no rows, because it does not contain the processes' logs and counts either. */
   backup(): Iterable<BackupEntry> {
     return [];
   }

@@ -1,8 +1,8 @@
 /**
  * The replicated table of quotas, which limit all functions whose names begin with a prefix (table.ts
- * describes the interface). It also sums what those functions reserve: their number, and the sandboxes of
- * their minimums and processes. function-table.ts refuses a change that would reserve more than a quota
- * allows.
+ * describes the interface). It also sums what those functions reserve: their number, and the sandboxes that
+ * their `min` and their background processes keep running. function-table.ts refuses a change that would
+ * reserve more than a quota allows.
  */
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
@@ -108,6 +108,10 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     for (const row of this.#rows.values()) this.#reserve(row, record, times);
   }
 
+  /**
+   * Sets the rule by which names belong to a prefix, which depends on the cluster's version, and sums all
+   * reservations again.
+   */
   usePrefixRule(rule: PrefixRule): void {
     this.#reaches = rule;
     for (const quota of this.list()) this.#put(quota);
@@ -127,6 +131,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
     return { outcome: { kind: 'done' }, quotaChange: { prefix, quota } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint({ requestId: _id, ...content }: Command): number {
     return hashLane(canonical(content));
   }
@@ -173,6 +178,7 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
   }
 }
 
+/** Returns the resources that a revision needs to run at all. */
 function leastOf({ spec: { scaling, sandbox } }: Revision): Omit<Reserved, 'functions'> {
   const sandboxes = Math.max(1, scaling.min);
   const { memoryMiB, cpuMillis } = sandbox.resources;

@@ -3,6 +3,9 @@
  * most once (docs/internals/adr/0058-tasks.md). The leader commits a `claim-task` before it lets a sandbox
  * begin. A retry with the same request id gets the first outcome, which names the one sandbox that may begin.
  * The rows are the open release commands, so that those of a function run one at a time.
+ *
+ * A release command runs before a deployment's first sandbox, for example to migrate a database. It is open
+ * until a leader has recorded its end.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
@@ -37,6 +40,7 @@ export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
     }
     const { worker, release } = command;
     if (release !== undefined) {
+      // A new release command must name the open one as over (`follows`), if there is one.
       const open = this.of(name);
       if (open !== undefined && open.sandbox !== release.follows)
         return { outcome: { kind: 'out-of-order' } };
@@ -46,6 +50,7 @@ export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
     return { outcome: { kind: 'claimed', sandbox, worker } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint(command: Command): number {
     return hashLane(canonical([command.name, command.kind === 'claim-task' ? command.digest : 'end']));
   }

@@ -19,6 +19,10 @@ export interface RememberedRequest {
   readonly outcome: MetadataOutcome;
 }
 
+/**
+ * `expired` is the refusal of RQ2, and `reused` that of RQ3. `repeated` is a retry, which gets the first
+ * outcome.
+ */
 export type RequestVerdict =
   | { readonly kind: 'new' }
   | { readonly kind: 'expired' }
@@ -70,7 +74,7 @@ export class RequestTable {
     return this.#evictedIndex > 0 && id.base <= this.#evictedIndex ? { kind: 'expired' } : { kind: 'new' };
   }
 
-  /** Returns the request that was evicted, if any (RQ1). */
+  /** Stores a request. Returns the one that was evicted for it, if any (RQ1). */
   remember(request: RememberedRequest): RememberedRequest | undefined {
     this.#requests.set(keyOf(request.id), request);
     if (this.#requests.size <= this.#capacity) return undefined;

@@ -1,7 +1,8 @@
 /**
- * Turns functions into the entries of a backup, and those into functions again, for function-table.ts. Each
- * revision is a command of its own, because a whole function may not fit one, and each command assigns one
- * id. The function exists only once its last revision has come.
+ * Turns functions into the entries of a backup, and those into functions again, for function-table.ts. An
+ * entry is a command for the Raft log. Each revision is a command of its own, because a whole function may
+ * not fit one, and because each command assigns one new id. The function exists only once its last revision
+ * has come.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import type { FunctionRecord } from '../model/function.ts';
@@ -16,8 +17,8 @@ export function* backupEntries(functions: readonly FunctionRecord[]): Generator<
 }
 
 /**
- * Returns the entries of one function. A running canary is not restored, so its revision must have no
- * traffic.
+ * Returns the entries of one function. A running canary, a revision that gets traffic in steps, is not
+ * restored. So the backup gives its share of the traffic back to the revision before it.
  */
 function entriesOf(record: FunctionRecord): RestoreRevision[] {
   const { name, revisions } = record;
@@ -32,6 +33,9 @@ function entriesOf(record: FunctionRecord): RestoreRevision[] {
   }));
 }
 
+/**
+ * Returns the rest of a function, with revisions named by their numbers, because a restore assigns new ids.
+ */
 function numbered({
   generation,
   routes,
@@ -58,8 +62,8 @@ function withoutAuthor(entry: RestoreRevision): RestoreRevision {
 }
 
 /**
- * Whether a backup of this function would have the same entry. A backup may lack the authors, and Procfile
- * lines may have finished since.
+ * Whether a backup of this function would have the same entry. Two fields are not compared: a backup may lack
+ * the revisions' authors, and further one-off lines of a Procfile may have finished since it was taken.
  */
 export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolean {
   const own = entriesOf(record)[entry.position];
@@ -96,6 +100,10 @@ export function withRestored(
   return completes === undefined ? record : completed(record, completes);
 }
 
+/**
+ * Adds the routes, tags and settings to a restored function. Returns undefined if they do not fit its
+ * revisions.
+ */
 function completed(
   record: FunctionRecord,
   { generation, routes, tags, previous, settings, finished }: RestoredFunction,

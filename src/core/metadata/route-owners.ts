@@ -2,6 +2,9 @@
  * An index of the host routes of all functions, which lead a host name and a path prefix to a function.
  * function-table.ts updates it, and asks it whether a deployment may have its routes.
  *
+ * An API token with a prefix manages only the functions whose names begin with it. A wildcard, such as
+ * `*.example.com`, covers the hosts with one more label in place of the `*`.
+ *
  *   RC1  A route belongs to one function.
  *   RC2  An API token with a prefix adds no route to a host on which a function outside the prefix has one. A
  *        wildcard and the hosts that it covers count as one host, because either would take requests from the
@@ -32,6 +35,7 @@ class HostUsers {
 }
 
 export class RouteOwners {
+  /** The rule by which a name belongs to a prefix. It depends on the cluster's version. */
   prefixRule: PrefixRule = prefixRuleAt(0);
   readonly #owners = new Map<string, FunctionName>();
   readonly #users = new HostUsers();

@@ -30,6 +30,7 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
   readonly kinds = ['put-secrets', 'restore-secrets', 'put-data-keys'] as const;
   readonly #byName = new Map<FunctionName, FunctionSecrets>();
   #dataKeys: readonly DataKey[] = [];
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
   readonly #otherUses: () => readonly string[];
 
@@ -47,7 +48,10 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return this.#byName.get(name) ?? { name, live: [], staged: undefined };
   }
 
-  /** Returns the number that identifies the function's live secrets. */
+  /**
+   * Returns the stamp of the function's live secrets: a number that identifies their values without revealing
+   * them.
+   */
   stampOf(name: FunctionName): number {
     return stampOf(this.#byName.get(name)?.live ?? []);
   }
@@ -73,8 +77,8 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
   }
 
   /**
-   * Deletes a function's secrets. This is called only for the function of a preview, because other secrets
-   * outlast their function.
+   * Deletes a function's secrets. This is called only for a preview, a temporary copy of a function. Other
+   * secrets outlast their function.
    */
   onFunctionDeleted(name: FunctionName): void {
     this.#replace({ name, live: [], staged: undefined });
@@ -88,6 +92,7 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return this.#replaceWithin(edited(current, command), bounds);
   }
 
+  /** Stores secrets from a backup, unless the function already has some. */
   #restoreList({ name, stage, secrets }: RestoreSecrets, bounds: MetadataLimits): Executed {
     const current = this.of(name);
     if (stage ? current.staged !== undefined : this.#byName.has(name))
@@ -117,7 +122,10 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     this.#lanes = addLanes(this.#lanes, hashText(canonical(secrets)));
   }
 
-  /** Each attempt of a request encrypts with other nonces, so ciphertext is no part of the fingerprint. */
+  /**
+   * Returns a hash that tells a retry from another command with the same request id. Each attempt of a
+   * request encrypts with other nonces, so the ciphertext is left out.
+   */
   fingerprint(command: SecretCommand): number {
     if (command.kind === 'put-data-keys') return hashLane(command.kind);
     const { kind, name, stage } = command;
@@ -139,7 +147,10 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return addLanes(this.#lanes, hashText(canonical(this.#dataKeys)));
   }
 
-  /** A backup without secrets and certificates has no data keys, and so needs no key file. */
+  /**
+   * A backup has only the data keys that it needs. If it has no secrets, certificates or other encrypted
+   * values, it has none, so its restore does not need the key file that decrypts them.
+   */
   backup(): Iterable<BackupEntry> {
     const requestId = NO_REQUEST;
     const entries = this.list().flatMap(({ name, live, staged }): RestoreSecrets[] => {

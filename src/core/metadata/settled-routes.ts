@@ -4,6 +4,9 @@
  * (docs/internals/adr/0025-a-function-is-routes-to-revisions.md). This file updates them in the function's
  * record. The leader decides when routes have served (settler.ts).
  *
+ * The index of routes is the position in the Raft log of the change that set them. To settle is to become the
+ * settled routes, which are also called the fallback. A canary is a revision that gets traffic in steps.
+ *
  *   GR1  Their index only rises, and their revisions are not pruned.
  *   GR2  A function has them from its first change of routes after the cluster's version allows it. They
  *        begin as the replaced routes, at index 0. Nobody has confirmed those, so only a data plane without
@@ -50,7 +53,8 @@ export function inheritSettled(
   if (areSameRoutes(current.routes, next.routes)) {
     const { settled } = current;
     if (settled === undefined) return next;
-    // A change of tags or settings needs no second command.
+    // Only tags or settings have changed. Routes that had settled then count as settled at the new index,
+    // without a further command from the leader.
     return {
       ...next,
       settled: isSettled(current) ? { specIndex: next.specIndex, routes: next.routes } : settled,
@@ -65,8 +69,8 @@ export function inheritSettled(
     !areSameRoutes(routes, next.routes)
   )
     return { ...next, settled: { specIndex, routes, isChoice: true } };
-  // Without a fallback, the routes get the index of the replaced record, so that no earlier change can settle
-  // afterwards.
+  // In the remaining cases there is no fallback, so the new routes replace the settled ones at once. They get
+  // the index of the replaced record, so that no earlier change can settle afterwards.
   return { ...next, settled: { specIndex: current.specIndex, routes: next.routes } };
 }
 
@@ -80,7 +84,7 @@ export function afterServing(record: FunctionRecord, served: SettledRoutes): Set
     record.revisions.some(({ id }) => id === revision),
   );
   if (!hasRevisions || isSettled(record, served.specIndex)) return undefined;
-  // The marks describe the newest routes, so they stay if only earlier ones have served.
+  // `isChoice` and `hasFailed` describe the newest routes, so they stay if only earlier routes have served.
   return areSameRoutes(served.routes, record.routes) ? served : { ...record.settled, ...served };
 }
 

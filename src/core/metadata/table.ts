@@ -16,8 +16,8 @@ export type Mutation = Exclude<MetadataCommand, { kind: 'no-op' }>;
 
 /**
  * One part of the replicated state. It is deterministic, and its rows are immutable: later commands affect no
- * snapshot and no backup. @typeParam Command the commands that change it @typeParam Snapshot its fields in
- * the snapshot of the whole state; no other table uses their names
+ * snapshot and no backup. `Command` is the type of the commands that change it. `Snapshot` has its fields in
+ * the snapshot of the whole state, whose names no other table may use.
  */
 export interface ReplicatedTable<Command extends Mutation, Snapshot extends object> {
   /** The kinds of `Command`. */
@@ -76,7 +76,10 @@ export interface SecretsChange {
 export interface Executed {
   readonly outcome: MetadataOutcome;
   readonly change?: FunctionChange | undefined;
-  /** The function's record, if only its settled routes or its finished Procfile lines have changed. */
+  /**
+   * The function's record, if only facts that the leader has observed have changed: the routes that last
+   * served, or the Procfile lines that have finished.
+   */
   readonly settledRecord?: FunctionRecord;
   readonly tokenChange?: TokenChange;
   readonly keyChange?: KeyChange;

@@ -20,6 +20,7 @@ export class TokenTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = ['create-token', 'revoke-token'] as const;
   readonly #byName = new Map<string, ApiToken>();
   readonly #byHash = new Map<Digest, ApiToken>();
+  /** The hash of the table: a sum of the hashes of its rows, by which replicas compare their states. */
   #lanes: Lanes = [0, 0, 0, 0];
 
   get size(): number {
@@ -50,6 +51,7 @@ export class TokenTable implements ReplicatedTable<Command, Snapshot> {
     return { outcome: { kind: 'done' }, tokenChange: { kind: 'token-created', token } };
   }
 
+  /** Returns a hash of the command, which tells a retry from another command with the same request id. */
   fingerprint(command: Command): number {
     const { requestId: _id, ...content } = command;
     if (content.kind === 'revoke-token') return hashLane(canonical(content));

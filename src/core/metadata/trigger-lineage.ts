@@ -2,6 +2,10 @@
  * Relates the triggers of a deployment to the function's earlier triggers and code (ADR 38). changes.ts calls
  * it. A trigger that comes with new code gets `since`, the number of the first revision that handles its
  * calls, so that it does not call older code. A stream trigger keeps its position when its subject changes.
+ *
+ * A trigger calls a function on a schedule, or for each message of a NATS stream. Its position is how far it
+ * has got, and is stored under a name. Its identity is a text made of its schedule and path, or of its
+ * source, stream and subject.
  */
 import { percentOf, type FunctionRecord, type Revision } from '../model/function.ts';
 import { identityOf, isSchedule, positionOf, type Trigger } from '../model/functions/trigger.ts';
@@ -17,8 +21,8 @@ function purposeOf(trigger: Trigger): string {
 }
 
 /**
- * Returns a text that identifies a revision's code. It omits the list of set keys, which also changes with
- * keys that no sandbox sees, such as `max`.
+ * Returns a text that identifies a revision's code. It omits `setKeys`, the list of the settings that the
+ * user has set, because that also changes with settings that no sandbox sees, such as `max`.
  */
 function codeOf({ spec }: Revision): string {
   return canonical({ ...spec.sandbox, setKeys: undefined });
@@ -69,6 +73,7 @@ function positionsOf(
       (one) => !isSchedule(one) && one.source === trigger.source && one.stream === trigger.stream,
     );
     if (replaced !== undefined && removed.delete(replaced)) return positionOf(replaced);
+    // If another trigger has taken over the position with this name, the new one needs a name of its own.
     return earlier.some((one) => positionOf(one) === identity) ? `${identity} ${generation}` : identity;
   });
 }

@@ -53,7 +53,7 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
     return this.#lastBackupMs;
   }
 
-  /** Returns the ids of the data keys that encrypt URLs and credentials. */
+  /** Returns the ids of the data keys (secret-table.ts) that encrypt URLs and credentials. */
   dataKeyIds(): string[] {
     const urls = [...this.#receivers.values()].map(({ url }) => url);
     const all = [...urls, this.#schedule?.credentials, this.progress.running?.credentials];
@@ -86,7 +86,10 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
     this.#lanes = undefined;
   }
 
-  /** The fingerprint omits ciphertext and times, which differ in each attempt of a request. */
+  /**
+   * Returns a hash that tells a retry from another command with the same request id. It omits ciphertext and
+   * times, which differ in each attempt.
+   */
   fingerprint({ edit: { receivers = [], removed, schedule } }: EditUpkeep): number {
     const added = receivers.map(({ name, origin, format, afterMs }) => [name, origin, format, afterMs]);
     const planned = schedule && [schedule.bucket, schedule.prefix, schedule.cron, schedule.keep];
@@ -117,8 +120,9 @@ export class UpkeepTable implements ReplicatedTable<EditUpkeep, Snapshot> {
   }
 
   /**
-   * A backup has only the settings, and has them paused. A schedule is stored after its first backup, which
-   * must already contain it, so that of a running upload comes first.
+   * A backup has only the settings, and has them paused. A new schedule is stored only after its first backup
+   * has succeeded, but that backup must already contain it. So the schedule of a running upload is preferred
+   * to the stored one.
    */
   backup(): Iterable<BackupEntry> {
     const schedule = this.progress.running ?? this.#schedule;

@@ -18,6 +18,7 @@ const RULED_OUT = 0.1;
 const Z_CLEAR = 4.265;
 const Z_LIKELY = 1.645;
 
+/** The verdict on the canary. `too-few` and `unclear` mean that more requests are needed. */
 export type Comparison = 'too-few' | 'unclear' | 'worse' | 'acceptable';
 
 export function compare(canary: Outcomes, baseline: Outcomes): Comparison {

@@ -6,8 +6,8 @@ import { limits } from '../../lib/limits.ts';
 import type { CallerOutcomes } from '../model/messages/request-counts.ts';
 
 /**
- * A success counts as recent for this long. That is longer than the gaps that an alert bridges, so that each
- * success restarts the wait for it.
+ * A success counts as recent for this long. An alert ignores short gaps in its problem, and this time is
+ * longer than those. So each success makes the wait for the alert begin anew.
  */
 const RECENT_SUCCESS_MS = 20_000;
 
@@ -20,8 +20,9 @@ export interface RecentRequests extends CallerOutcomes {
 }
 
 /**
- * Returns the abandoned requests that count as failures. Callers also abandon long polls, but a function with
- * those succeeds now and then, and lacks neither sandboxes nor CPU.
+ * Returns the abandoned requests that count as failures. A request is abandoned if its caller left before the
+ * response. Callers also abandon long polls, which is no fault. But a function with those succeeds now and
+ * then, and lacks neither sandboxes nor CPU.
  */
 export function unanswered({ abandoned, isOverloaded, sinceSuccessMs }: RecentRequests): number {
   return isOverloaded || sinceSuccessMs >= RECENT_SUCCESS_MS ? abandoned : 0;

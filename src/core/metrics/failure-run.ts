@@ -1,7 +1,7 @@
 /**
  * A failure run is a function's failed requests in a row. It shows a fault however rarely the function is
- * called, so the leader uses it for alerts. Any response below 500 ends the run. An abandoned request may be
- * a long poll, so it neither ends nor extends it.
+ * called, so the leader uses it for alerts. Any response below 500 ends the run. A request whose caller left
+ * before the response may be a long poll, so it neither ends nor extends the run.
  */
 import { limits } from '../../lib/limits.ts';
 import type { RequestCounts } from '../model/messages/request-counts.ts';
@@ -17,6 +17,10 @@ export interface FailureRun {
 
 export const NO_RUN: FailureRun = { failures: 0, spanMs: 0, lastMs: 0, isWhole: false };
 
+/**
+ * Returns the run after a data plane's report. If that has a success, a new run begins with the errors that
+ * followed it (`lastErrors`).
+ */
 export function runAfter(run: FailureRun, counts: RequestCounts, nowMs: number): FailureRun {
   const { requests, errors, abandoned, refusals, lastErrors = 0 } = counts;
   if (requests > errors + abandoned) return { failures: lastErrors, spanMs: 0, lastMs: nowMs, isWhole: true };
@@ -26,6 +30,7 @@ export function runAfter(run: FailureRun, counts: RequestCounts, nowMs: number):
   return { failures: run.failures + added, spanMs, lastMs: nowMs, isWhole: run.isWhole };
 }
 
+/** Whether the run is long and recent enough for an alert. */
 export function keepsFailing({ failures, spanMs, lastMs }: FailureRun, nowMs: number): boolean {
   return (
     failures >= limits.alertErrors && spanMs > limits.alertErrorsMs && nowMs - lastMs < limits.alertMemoryMs

@@ -4,6 +4,8 @@
  * keeps on one revision, so its requests are not independent samples (ADR 86). Declined requests are those
  * with a redirect or a 4xx status, and the outlier is the visitor with the most of them.
  *
+ * A side is the canary or its baseline.
+ *
  *   JG1  Each side is judged without the outlier's declined requests. Its server errors count.
  *   JG2  If the canary has too few requests besides the outlier's, declined requests can delay the verdict,
  *        but cause no rollback.
@@ -28,8 +30,8 @@ export interface Side extends Responses {
 export interface Judgement {
   readonly comparison: Comparison;
   /**
-   * With `declined`, the errors below include redirects and 4xx statuses. With `one-visitor` they do too, and
-   * JG2 applies.
+   * The reason for the comparison's result. With `declined`, the errors in `own` and `baseline` include
+   * redirects and 4xx statuses. With `one-visitor` they do too, and JG2 applies.
    */
   readonly basis: 'errors' | 'declined' | 'one-visitor';
   readonly own: Outcomes;

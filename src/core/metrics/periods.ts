@@ -13,8 +13,8 @@ const MIN_KNOWN_MS = 1_000;
 /** The current slot is left out while it is younger than this. */
 const MIN_CURRENT_MS = 5_000;
 /**
- * Data planes that know this share of a slot less than others still count as complete, as after starting one
- * by one.
+ * A period still counts as complete if some data planes cover less of it than others, by up to this share of
+ * a slot. That happens when they start one after the other.
  */
 const TOLERANCE = 0.1;
 
@@ -47,8 +47,8 @@ export function rangeOf(rangeMs: number, wallMs: number): Range | undefined {
 }
 
 /**
- * Merges one slot.
- * @param parts one for each data plane, which is undefined if that sent none
+ * Merges the data planes' counts of one slot.
+ * @param parts the slot of each data plane, or undefined for one that sent none
  */
 export function periodOf(parts: readonly (HistorySlot | undefined)[], slotMs: number): Period {
   const known = parts.filter((part) => part !== undefined).filter(({ knownMs }) => knownMs >= MIN_KNOWN_MS);

@@ -2,6 +2,9 @@
  * Counts a data plane's requests by revision, in two forms: totals for its `/metrics` (revision-totals.ts),
  * and increments, which the next reports take to the leader. A revision's requests count as recent for
  * `limits.seriesIdleMs`.
+ *
+ * A request is abandoned if its caller left before the response, and declined if it got a redirect or a 4xx
+ * status. A visitor is a browser that a cookie keeps on one revision.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
@@ -19,8 +22,8 @@ const EXPIRE_EVERY_MS = 10_000;
  */
 const STALE_MS = 30_000;
 /**
- * A visitor's row, the sum of all, or the counts of refusals take at most the room of this many buckets in a
- * report.
+ * The size of a report is counted in histogram buckets. A visitor's row, the sum of all visitors, and the
+ * counts of refusals each take at most the room of this many.
  */
 const ROW_BUCKETS = 5;
 
@@ -34,6 +37,7 @@ interface Increment {
   abandoned: number;
   declined: number;
   coldStarts: number;
+  /** The errors since the last response that was no error. */
   lastErrors: number;
   visitors: VisitorTally | undefined;
   refusals: { readonly latencies: Histogram; errors: number; rateLimited: number } | undefined;
@@ -77,9 +81,10 @@ export class RequestMeter {
   }
 
   /**
-   * Counts a request that baton refused before it chose a revision, under the function's main revision. The
-   * leader gets errors and the refusals of a rate limit, apart from the revision's own results. Other
-   * refusals, such as a scanner's 401s, would only dilute the function's error rate.
+   * Counts a request that baton refused before it chose a revision. It is filed under `main`, the function's
+   * revision with the most traffic. The leader gets such errors and the refusals of a rate limit, separately
+   * from the revision's own results. Other refusals, such as a scanner's 401s, would only dilute the
+   * function's error rate.
    */
   refused(main: RevisionId, status: number, ms: number, nowMs: number): void {
     const metered = this.#touch(main, nowMs);
@@ -174,7 +179,8 @@ export class RequestMeter {
     if (nowMs - this.#expiredMs < EXPIRE_EVERY_MS) return;
     this.#expiredMs = nowMs;
     for (const [revision, { lastMs }] of this.#revisions) {
-      // The revisions are in the order of their last periods, so all later ones are recent.
+      // The revisions are ordered by the interval of `EXPIRE_EVERY_MS` in which they were last used, so all
+      // later ones are recent too.
       if (periodOf(lastMs) > periodOf(nowMs - limits.seriesIdleMs)) break;
       if (nowMs - lastMs < limits.seriesIdleMs) continue;
       this.#revisions.delete(revision);

@@ -18,6 +18,7 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
   900_000, 3_600_000,
 ];
 
+/** The index of the 5xx statuses in `byClass`. */
 const ERROR_CLASS = 4;
 
 export class Totals {
@@ -43,6 +44,7 @@ export class Totals {
 }
 
 export class RevisionTotals {
+  /** The totals that revisions share if they find no room for their own (RM1). */
   readonly shared: Totals = new Totals();
   readonly #recent = new Map<RevisionId, Totals>();
   /** The totals of revisions without recent requests (RM2). The first one loses its totals first. */

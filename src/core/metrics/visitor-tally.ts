@@ -1,10 +1,12 @@
 /**
  * Counts the responses to one revision's visitors, which are browsers that a cookie keeps on it. It also
- * finds the visitors with the most redirects and 4xx statuses, so that one of them cannot decide a canary
- * (judgement.ts). Data planes and the leader both use it.
+ * finds the visitors with the most redirects and 4xx statuses (declined requests). One such visitor must not
+ * decide whether a canary, a new revision on trial, is rolled back (judgement.ts). Data planes and the leader
+ * both use this class.
  *
- * Its memory is bounded. In a full table a newcomer replaces the entry with the lowest rank and inherits that
- * rank, as in the Space-Saving algorithm, so a frequent visitor is never kept out.
+ * Its memory is bounded. An entry's rank is its number of declined requests. In a full table a newcomer
+ * replaces the entry with the lowest rank and inherits that rank, as in the Space-Saving algorithm, so a
+ * frequent visitor is never kept out.
  */
 import { limits } from '../../lib/limits.ts';
 import {

@@ -38,7 +38,10 @@ export interface AsyncPolicy {
    * (shares.ts).
    */
   readonly maxBacklog: number | undefined;
-  /** The function that receives the outcome, or empty for none. */
+  /**
+   * The function that is called with the outcome of a call that has succeeded, or empty for none. `onFailure`
+   * is the same for a dead letter.
+   */
   readonly onSuccess: string;
   readonly onFailure: string;
 }
@@ -105,19 +108,24 @@ export interface CallHead {
   readonly depth: number;
   /** The function whose call began that chain. It is absent if this call did. */
   readonly origin?: FunctionUid | undefined;
-  /** The size of the record. It is set in records that a follower of the store has delivered. */
+  /** The size of the record. It is set only in records that were read by following the store's changes. */
   readonly storedBytes?: number | undefined;
   /** The HTTP status of the last attempt, or 0 if there is none. */
   readonly status: number;
   /** Why the last attempt failed, or why the call was cancelled. */
   readonly error: string;
+  /** Whether the response's body was too large to store. */
   readonly isTruncated: boolean;
-  /** When the call ended. It is 0 while the call is open, as is `keptUntilMs`. */
+  /** When the call ended. It is 0 while the call is open. */
   readonly endedMs: number;
+  /** Until when the ended call is shown. It is 0 while the call is open. */
   readonly keptUntilMs: number;
   /** The function that receives the call's outcome, or empty for none. */
   readonly next: string;
-  /** The numbers of earlier records of this call under other keys, which the leader removes after its end. */
+  /**
+   * The numbers of earlier records of this call that the store still has. The leader removes them after the
+   * call's end.
+   */
   readonly leftovers: readonly number[];
   /** The call's last attempts, oldest first. */
   readonly history: readonly EndedAttempt[];
@@ -182,6 +190,7 @@ export interface CallRef {
   readonly seq: number;
 }
 
+/** A function that uses much of the queue, or is near its limit. */
 export interface CrowdedFunction {
   readonly uid: FunctionUid;
   /** The number of the function's open calls. `bytes` is the size of their records. */
@@ -189,7 +198,10 @@ export interface CrowdedFunction {
   readonly bytes: number;
 }
 
-/** The limit for the records of the open calls of all functions with a prefix, and their size. */
+/**
+ * A quota on the queue for all functions with a prefix. `limit` is the most bytes that the records of their
+ * open calls may take, and `bytes` is the present size.
+ */
 export interface QueueQuota {
   readonly prefix: string;
   readonly limit: number;
@@ -239,6 +251,7 @@ export interface DroppedCall extends CallRef {
 export interface CallsReport {
   /** The roll call to which `held` is the reply, or 0 for none. */
   readonly round: number;
+  /** All calls that the data plane has. */
   readonly held: readonly CallId[];
   readonly dropped: readonly DroppedCall[];
   /** The calls for whose end callers wait, each with the open record that the data plane has read. */

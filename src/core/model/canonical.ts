@@ -22,8 +22,9 @@ export function canonical(value: unknown): string {
 }
 
 /**
- * The cached texts of specifications. One is serialized with its command and again with its record, is most
- * of both, and never changes.
+ * The cached texts of revisions' specifications, which are the values under the key `spec`. A specification
+ * never changes. It is serialized with its command and again with its function's record, and makes up most of
+ * both.
  */
 const specs = new WeakMap<object, string>();
 

@@ -21,8 +21,9 @@ export function compareFence(a: Fence, b: Fence): number {
 }
 
 /**
- * One run of a process under its id. `ms` is max(persisted + 1, wall clock), so a later incarnation is
- * higher. The nonce distinguishes two processes that take the same `ms`.
+ * One run of a process under its id. `ms` is the wall clock at its start, but at least one more than the
+ * value that the previous run has stored. So a later incarnation is higher. The nonce distinguishes two
+ * processes that take the same `ms`.
  */
 export interface Incarnation {
   readonly ms: number;

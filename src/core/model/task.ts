@@ -14,7 +14,9 @@ export type TaskKind = (typeof TASK_KINDS)[number];
 /** The `reason` of a run or a release command that has its code, and waits for {@link TaskRequest.begin}. */
 export const AWAITS_LEADER = 'waiting for the leader';
 
-/** The beginning of the line that names the files which a sandbox wrote in vain. */
+/**
+ * The beginning of the log line that names the files which a sandbox wrote, and which are lost when it ends.
+ */
 export const DISCARDED = 'baton: files that this sandbox wrote are discarded';
 
 /** The argv that runs bash if the sandbox has it, and otherwise sh. */
@@ -38,7 +40,7 @@ export interface Task {
   readonly uid: FunctionUid;
   /** The number of its revision. */
   readonly number: number;
-  /** The stamp of its secrets (secret.ts), or 0 if it has none. */
+  /** A number that identifies the values of its secrets (secret.ts), or 0 if it has none. */
   readonly secretsStamp: number;
   readonly resources: ResourceSpec;
   /** The command as lists show it, which may be shortened. The specification has the argv. */
@@ -55,6 +57,7 @@ export interface TaskOrigin {
   readonly key: string;
   /** The name of the API token. */
   readonly token: string;
+  /** When the request was made. `timeoutMs` is how long the command may run. */
   readonly wallMs: number;
   readonly timeoutMs: number;
   /** Whether the task's input and output belong to a client. They are then in no log. */
@@ -83,7 +86,9 @@ export interface TaskRequest {
   readonly sandbox: SandboxId;
   /** The task must belong to this function. */
   readonly function: FunctionName;
-  /** An attached run must belong to this token. */
+  /**
+   * An attached run, whose input and output belong to a client, must have been started with this API token.
+   */
   readonly token: string;
   /**
    * This starts the command. The leader sends it only after the replicated state has tied the request to this
@@ -92,8 +97,10 @@ export interface TaskRequest {
   readonly begin?: boolean | undefined;
   /** The number of the output chunk to wait for. The client has all earlier ones. */
   readonly readAt?: number | undefined;
+  /** Whether the reply waits a while for the task's end. */
   readonly awaitsEnd?: boolean | undefined;
   readonly input?: InputChunk | undefined;
+  /** A new size of the task's terminal. */
   readonly size?: TerminalSize | undefined;
 }
 

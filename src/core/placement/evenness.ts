@@ -15,15 +15,17 @@ const plus = (base: ResourceSpec, times: number, { cpuMillis, memoryMiB }: Resou
   memoryMiB: base.memoryMiB + times * memoryMiB,
 });
 
+/** Returns the mean reserved share of the worker's CPU and memory, from 0 to 100. */
 export const fullnessOf = (worker: Candidate): number => mostAllocated(worker, NOTHING);
 
 export const areVeryUneven = (from: Candidate, to: Candidate): boolean =>
   fullnessOf(from) > VERY_UNEVEN * fullnessOf(to);
 
 /**
- * Whether a sandbox should move: `from` must be a quarter fuller than `to` would be with two such sandboxes.
- * With that margin, the next deployment does not move it back.
- * @param earlier sandboxes that count as having moved already
+ * Whether a sandbox with these resources should move from one worker to another. `from` must be a quarter
+ * fuller than `to` would be with two such sandboxes. With that margin, the next deployment does not move the
+ * sandbox back.
+ * @param earlier the resources of sandboxes that count as having moved already
  */
 export function isWorthMoving(
   resources: ResourceSpec,

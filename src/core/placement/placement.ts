@@ -3,6 +3,10 @@
  * and then a strategy scores them (docs/internals/adr/0009-placement.md). A holder is a worker that has the
  * sandbox's code already. The comment of `PLACEMENT` has the steps that add a policy.
  *
+ * A cordoned worker is closed to new sandboxes. A selector lists the labels that a function's workers must
+ * have. A failure domain is a zone, a host or a worker, and is crowded if it has many sandboxes of the same
+ * revision.
+ *
  *   PL1  A worker is never given more reservations than its capacity, nor a sandbox whose size its host does
  *        not have free.
  *   PL2  Nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector.
@@ -38,7 +42,8 @@ const BEST = 100;
 /** A worker that has the image may be fuller by half of its capacity, and still wins. */
 const IMAGE_BONUS = BEST / 2;
 /**
- * Each round of starts that a new one would wait for costs as much as a tenth of the worker's capacity (PL5).
+ * A worker runs about one start per core at a time, which is one round. Each round that a new start would
+ * have to wait for lowers the worker's score as much as a tenth of its capacity in use does (PL5).
  */
 const ROUND_PENALTY = BEST / 10;
 /** The default capacity per core, from which a worker's cores are estimated. */
@@ -92,7 +97,10 @@ export interface Choice<T extends Candidate> {
   readonly request: FitRequest & Pick<PlacementRequest, 'isSlowToFetch' | 'spread'>;
   readonly turn: Turn;
   readonly random: Prng;
-  /** Successive searches of many workers begin where the last one ended. */
+  /**
+   * The position in `workers` at which the next search begins, which is where the last one ended. `holding`
+   * is the same for `holders`.
+   */
   readonly anywhere: Cursor;
   readonly holding: Cursor;
 }
@@ -170,11 +178,11 @@ export const PLACEMENT: Readonly<Record<PlacementStrategy, Strategy>> = {
 export interface PlacementRequest extends FitRequest {
   readonly strategy: PlacementStrategy;
   /**
-   * Whether the holders start the sandbox much sooner, because they have its image, its large artifact or its
-   * template.
+   * Whether the holders start the sandbox much sooner, because they have its image, its large artifact, or a
+   * process from which it can be cloned.
    */
   readonly isSlowToFetch: boolean;
-  /** Without this, the places of the revision's other sandboxes do not count. */
+  /** The places of the revision's other sandboxes. Without this, they do not count. */
   readonly spread?: Spread | undefined;
 }
 
@@ -188,8 +196,8 @@ export class Placer {
   }
 
   /**
-   * Returns a revision's first position for round robin. It is random, or the first worker would get one
-   * sandbox of each revision.
+   * Returns a revision's first position for round robin. It is random, because the first worker would
+   * otherwise get one sandbox of each revision.
    */
   newTurn(): Turn {
     return { next: this.#random.uint32() };

@@ -42,6 +42,7 @@ export class Spread {
   /**
    * Counts the siblings, or returns undefined if all workers are equally good.
    * @param stays returns false for a sibling that is ending, or is being replaced
+   * @param min the revision's minimum number of sandboxes
    */
   static of<T extends Sibling>(
     siblings: Iterable<T>,
@@ -87,8 +88,8 @@ function increment(counts: Map<unknown, number>, domain: unknown): number {
 }
 
 /**
- * Sorts siblings so that the domains take turns, and any number of the first ones is spread (FD2). Otherwise
- * the order stays.
+ * Sorts siblings so that the domains take turns. However many are then taken from the front, they are spread
+ * (FD2). Apart from that, the order stays.
  */
 export function interleaved<T extends Sibling>(siblings: readonly T[]): T[] {
   let order = [...siblings];
@@ -103,7 +104,9 @@ export function interleaved<T extends Sibling>(siblings: readonly T[]): T[] {
   return order;
 }
 
-/** Whether several other siblings would be left on one host or in one zone without `one` (FD2). */
+/**
+ * Whether the `others`, at least two, are all on one host or in one zone, and only `one` is elsewhere (FD2).
+ */
 export function isOnlyElsewhere(one: Sibling, others: readonly Sibling[]): boolean {
   const [first, second] = others;
   if (first === undefined || second === undefined) return false;

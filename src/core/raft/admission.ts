@@ -3,6 +3,9 @@
  * cluster's first members, an incarnation is one run of a replica's process, and "the thesis" is Ongaro's on
  * Raft.
  *
+ * The membership is the list of replicas that the log records. An empty replica is one that started without a
+ * log.
+ *
  *   AD1  Sender and receiver must have the same founders, because the majorities of another list are not
  *        ours. The list of a replica that started empty is only a guess, and is not compared once the
  *        membership has changed.
@@ -20,11 +23,15 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { RaftMessage } from './types.ts';
 
-/** Returns whether to process the message, and updates the record of its sender. */
+/**
+ * Returns whether to process the message, and updates the record of its sender.
+ * @param hasOtherHistory whether the sender is known to have applied other commands (divergence.ts)
+ */
 export function admit(s: RaftState, message: RaftMessage, hasOtherHistory: boolean): boolean {
   const isOurs = message.to === s.id && message.from !== s.id && message.cluster === s.config.cluster;
   if (s.failed || s.isRemoved || !isOurs || !hasSameFounders(s, message)) return false;
   const isRemoved = s.committedMembership.removed.includes(message.from);
+  // Under the founders' list, which never changes, a sender that is not in it cannot be a later member.
   if (!isRemoved && !s.peers.has(message.from) && message.hasMembership !== true) return false;
   if (message.epoch !== s.epoch && !bridgeEpochs(s, message)) return false;
   if (isRemoved) {
@@ -41,8 +48,8 @@ export function admit(s: RaftState, message: RaftMessage, hasOtherHistory: boole
 }
 
 /**
- * Whether the sender's cluster was founded with the same replicas. The majorities of another list are not
- * ours (AD1).
+ * Whether the sender's cluster was founded with the same replicas (AD1). A different list is accepted only
+ * from or by a replica that has no vote yet, and only if the other side has a changed membership.
  */
 export function hasSameFounders({ membership, voter }: RaftState, message: RaftMessage): boolean {
   if (message.memberHash === membership.foundersHash) return true;
@@ -50,6 +57,7 @@ export function hasSameFounders({ membership, voter }: RaftState, message: RaftM
   return membership.index > 0 && !message.voter;
 }
 
+/** Returns false for a message from an earlier run of its sender. A later run resets the sender's record. */
 function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boolean {
   const order = orderIncarnation(message.incarnation, peer.incarnation);
   if (order === 'older' || order === 'duplicate') {
@@ -69,8 +77,8 @@ function admitIncarnation(s: RaftState, peer: Peer, message: RaftMessage): boole
 }
 
 /**
- * Handles the notice of this replica's removal (AD3). That is not stored, because after a restart the first
- * request gets the same notice.
+ * Handles the notice of this replica's removal (AD3). The removal is not stored, because after a restart the
+ * replica's first request gets the same notice.
  */
 export function onRemoved(s: RaftState): void {
   becomeFollower(s, s.term, '');

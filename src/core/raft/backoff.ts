@@ -17,6 +17,7 @@ const FACTORS = [1, 1, 2, 4, 8, 16];
 export class ElectionBackoff {
   readonly #baseMs: number;
   #shortTerms = 0;
+  /** When the present term counts as stable, which ends the backoff. */
   #stableAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(electionTimeoutMs: number) {

@@ -36,7 +36,7 @@ import {
 import type { RaftState, VoteRequest } from './state.ts';
 import type { RaftBody } from './types.ts';
 
-/** How long a voter waits for its own probe before it refuses. */
+/** How long a voter that was asked after a hint waits for its own probe of the leader's subject (EL3). */
 const PROBE_WAIT_MS = 250;
 
 function mayCampaign(s: RaftState): boolean {
@@ -44,6 +44,9 @@ function mayCampaign(s: RaftState): boolean {
   return s.voter && s.term + 1 > s.votesAboveTerm && s.role !== 'leader' && !s.failed;
 }
 
+/**
+ * Answers the vote requests whose wait for a probe is over, and campaigns if the election timeout has passed.
+ */
 export function tickElection(s: RaftState): void {
   for (const [peer, deferred] of s.deferredVotes) {
     if (s.nowMs >= deferred.untilMs) answerDeferred(s, peer);
@@ -86,6 +89,7 @@ export function countOwnVote(s: RaftState): void {
   tally(s);
 }
 
+/** Counts the votes. The candidate advances with a majority, and gives up once it cannot get one. */
 function tally(s: RaftState): void {
   let granted = 0;
   for (const yes of s.votes.values()) if (yes) granted++;
@@ -207,6 +211,10 @@ export function onHint(s: RaftState, leader: ReplicaId): void {
   campaignSoon(s);
 }
 
+/**
+ * Handles the result of this voter's own probe of the leader, and answers the requests that waited for it
+ * (EL3).
+ */
 export function onProbeResult(s: RaftState, leader: ReplicaId, gone: boolean): void {
   if (gone) onHint(s, leader);
   for (const peer of s.deferredVotes.keys()) answerDeferred(s, peer);

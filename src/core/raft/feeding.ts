@@ -3,6 +3,9 @@
  * take over the leadership. Inputs mostly set `wantHeartbeat` or `wantAppend`, and raft.ts calls
  * `flushLeader` before it returns its output, so several inputs share a message. A peer's window is the
  * number of appends that may be unacknowledged (progress.ts).
+ *
+ * Each heartbeat begins a numbered round, which followers echo in their replies (quorum.ts). `Ready` is the
+ * output of the core.
  */
 import { assert } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';
@@ -127,6 +130,7 @@ function chooseSuccessor(s: RaftState): ReplicaId | '' {
   return best?.id ?? (s.otherVoters.some(({ id }) => id === s.successor) ? s.successor : '');
 }
 
+/** Begins to transfer the leadership to a voter. Returns false if that is not possible now. */
 export function beginTransfer(s: RaftState, to: ReplicaId): boolean {
   const peer = s.otherVoters.find(({ id }) => id === to);
   if (s.role !== 'leader' || s.transfer !== undefined || peer === undefined || !peer.voter) return false;

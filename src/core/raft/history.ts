@@ -10,7 +10,8 @@ export interface HistoryMark {
   readonly index: number;
   readonly hash: number;
   /**
-   * Identifies the copy from which the epoch was recovered. It is 0 if there is none, or if it is unknown.
+   * Identifies the copy of the state from which an operator recovered the cluster in this epoch. It is 0 if
+   * there is none, or if it is unknown.
    */
   readonly origin: number;
 }

@@ -32,7 +32,8 @@ export function keepAlives(s: RaftState): RaftMessage[] | undefined {
   if (!s.maySend) return undefined;
   if (s.failed || s.isRemoved || !s.voter) return [];
   if (s.role === 'leader') return [...s.peers.keys()].map((id) => s.message(id, HEARTBEAT));
-  // A voter that grants its vote again waits again, so that the winner's first heartbeat is in time.
+  // A candidate repeats its request. A voter that grants its vote again restarts its election timer, so that
+  // the winner's first heartbeat is in time.
   if (s.role === 'candidate') return s.otherVoters.map(({ id }) => s.message(id, voteRequest(s, false)));
   return s.leader === '' ? [] : [s.message(s.leader, REPLY)];
 }

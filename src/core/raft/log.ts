@@ -13,8 +13,8 @@ export class RaftLog {
   #entries: LogEntry[];
   #snapshot: Snapshot | undefined;
   /**
-   * The index and term of the entry before the first one in memory. It may be below the snapshot's
-   * (`compact`).
+   * The index and term of the entry before the first one in memory. It may be below the snapshot's index,
+   * because `compact` can keep entries that the snapshot covers.
    */
   #mark: SnapshotMark;
   #durable: number;
@@ -140,8 +140,8 @@ export class RaftLog {
 
   /**
    * Adopts a snapshot of this replica's own state, and drops the entries below `keepFrom`. It changes nothing
-   * if a newer snapshot has come from the leader meanwhile. With the older one in place, a peer below the
-   * log's first entry would be sent it for ever.
+   * if a newer snapshot has come from the leader meanwhile. The older snapshot would end before the log's
+   * first entry, so a peer that got it would still lack entries, and would be sent it again for ever.
    */
   compact(snapshot: Snapshot, keepFrom: number): void {
     assert(snapshot.index <= this.commit, 'only applied state is compacted');

@@ -27,8 +27,8 @@ export interface Membership {
   /** The index of this membership's log entry, or 0 for the founders. */
   readonly index: number;
   /**
-   * The hash of the founders' ids, which all messages carry as `memberHash`. It never changes, so a lagging
-   * founder still accepts them.
+   * The hash of the founders' ids, which all messages carry as `memberHash`. It never changes, so a founder
+   * that lacks later changes of the membership still accepts those messages.
    */
   readonly foundersHash: number;
   readonly members: readonly Member[];

@@ -23,6 +23,7 @@ export type Feeding =
       readonly term: number;
       /** The offset of the chunk in flight. */
       offset: number;
+      /** The round of heartbeats in which that chunk was sent. */
       sentRound: number;
     };
 
@@ -30,13 +31,15 @@ export class Peer {
   readonly id: ReplicaId;
   /** The index up to which the peer's log is durable and matches the leader's. */
   match = 0;
+  /** The index of the next entry to send. */
   next = 1;
   feeding: Feeding = { mode: 'probe', paused: false };
   /** The last index of each unacknowledged append, oldest first. */
   #inflight: number[] = [];
   incarnation: Incarnation = NO_INCARNATION;
-  /** The command version that the peer has announced, or 0 before its first message. */
+  /** The highest version of metadata commands that the peer can apply, or 0 before its first message. */
   commandVersion = 0;
+  /** Whether the peer has its right to vote, which it lacks after losing its disk (rejoin.ts). */
   voter = true;
   /** Whether this incarnation of the peer has committed other entries (divergence.ts). */
   hasDiverged = false;
@@ -45,9 +48,12 @@ export class Peer {
   lastHeardMs: number = Number.NEGATIVE_INFINITY;
   /** The highest round of heartbeats (quorum.ts) that the peer has echoed in the leader's term. */
   ackedRound = 0;
-  /** When the peer last replied without a new round, as in a keep-alive or in the reply to one. */
+  /**
+   * When the peer last replied without a new round. That shows that it is alive, although it or this leader
+   * is busy (keep-alive.ts).
+   */
   repeatedMs: number = Number.NEGATIVE_INFINITY;
-  /** When the peer last reported a sound disk in a survey (handover.ts). */
+  /** When the peer last reported that its disk responds promptly (handover.ts). */
   soundDiskMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(id: ReplicaId) {
@@ -84,6 +90,7 @@ export class Peer {
     this.next = lastIndex + 1;
   }
 
+  /** Records an acknowledgement, and returns whether `match` has risen. */
   acknowledged(index: number): boolean {
     while (this.#inflight.length > 0 && (this.#inflight[0] ?? 0) <= index) this.#inflight.shift();
     if (index <= this.match) return false;

@@ -49,9 +49,9 @@ function patienceMsOf(s: RaftState): number {
 
 export function beginRound(s: RaftState): void {
   s.round++;
-  // When the list is full, the oldest starts stay, because they are confirmed first. Otherwise a leader that
-  // begins rounds faster than they are echoed would drop each start before its echo, and step down while
-  // everybody follows it.
+  // The list has the start time of each round that is not confirmed yet. When it is full, the oldest stay,
+  // because they are confirmed first. Otherwise a leader that begins rounds faster than they are echoed would
+  // drop each before its echo, and step down although everybody follows it.
   if (s.roundStarts.length < MAX_ROUND_STARTS) s.roundStarts.push({ round: s.round, startMs: s.nowMs });
   confirmRounds(s);
 }
@@ -68,6 +68,9 @@ export function noteRound(s: RaftState, peer: Peer, round: number): void {
   confirmRounds(s);
 }
 
+/**
+ * Finds the latest round that a majority has echoed. Its start is the leader's last contact with a majority.
+ */
 function confirmRounds(s: RaftState): void {
   const acks = [s.round];
   for (const peer of s.otherVoters) if (peer.voter) acks.push(peer.ackedRound);

@@ -10,12 +10,13 @@ import type { PendingRead, RaftState } from './state.ts';
 /** Queues a read. Returns false if this replica does not lead, or if too many reads wait. */
 export function requestRead(s: RaftState, waiter: PendingRead['waiter']): boolean {
   if (s.role !== 'leader' || s.reads.length >= limits.raftProposals) return false;
-  // The read waits for the round that the next flush begins, not for one that was sent already.
+  // The read waits for the next round of heartbeats, not for one that was sent already.
   s.wantHeartbeat = true;
   s.reads.push({ index: s.log.commit, round: s.round + 1, waiter });
   return true;
 }
 
+/** Completes the reads whose round a majority has confirmed. */
 export function serveConfirmedReads(s: RaftState): void {
   if (s.log.commit < s.termStartIndex) return;
   while (s.reads.length > 0) {

@@ -3,6 +3,9 @@
  * directory has forgotten how it voted and which entries it acknowledged. A new replica catches up in the
  * same way. raft.ts and admission.ts call these functions.
  *
+ * A learner is a new member that does not vote yet. A round is one numbered heartbeat of the leader, and is
+ * confirmed once a majority has replied to it.
+ *
  *   RJ1  Every other voter must have sent its term, so that no forgotten vote is above the terms that the
  *        replica has learned. A learner has given no vote, and needs no terms.
  *   RJ2  The leader must have sent a commit index, confirmed by a round that began after this rejoin did.
@@ -102,11 +105,13 @@ export function onRejoinReply(
   }
   rejoin.answered.add(from);
   rejoin.highestTerm = Math.max(rejoin.highestTerm, term);
-  // The first confirmed index is enough (RJ2). Later ones would rise with every registration.
+  // The first confirmed index is enough (RJ2). Later ones would rise with every new command, and delay the
+  // end.
   if (rejoin.confirmedCommit === 0) rejoin.confirmedCommit = reply.confirmedCommit;
   finishRejoin(s);
 }
 
+/** Call this when the replica has all artifacts that the state as of `appliedIndex` names (RJ3). */
 export function onArtifacts(s: RaftState, appliedIndex: number): void {
   if (s.rejoin === undefined) return;
   s.rejoin.artifactsUpTo = Math.max(s.rejoin.artifactsUpTo, appliedIndex);
@@ -131,12 +136,14 @@ export function mayFound(s: RaftState): boolean {
   return isUnused && s.rejoin?.hasHeardOfTerm === false && s.isElectable && awaitedBy(s).length === 0;
 }
 
+/** Founds a new cluster: the replica takes its vote without a leader, if RJ6 allows it. */
 export function found(s: RaftState): void {
   if (!mayFound(s)) return;
   s.rejoin = undefined;
   s.setVoter(true, 0);
 }
 
+/** Gives the replica its vote, once all conditions are met (RJ1 to RJ5). */
 function finishRejoin(s: RaftState): void {
   const { rejoin } = s;
   if (rejoin === undefined || awaitedBy(s).length > 0 || rejoin.confirmedCommit === 0) return;

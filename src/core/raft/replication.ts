@@ -33,6 +33,7 @@ export function onAppendReply(s: RaftState, from: ReplicaId, reply: AppendReply)
   if (peer.next <= s.log.lastIndex) feed(s, peer);
 }
 
+/** Steps back to where the two logs may match, unless the refusal is for an outdated append. */
 function onRefused(s: RaftState, peer: Peer, reply: AppendReply): void {
   const { feeding } = peer;
   if (feeding.mode === 'snapshot' || reply.refused <= peer.match) return;
@@ -77,7 +78,7 @@ export function followLeader(s: RaftState, from: ReplicaId, round: number, succe
   s.leaderContactMs = s.nowMs;
   s.leaderGone = false;
   s.leaderRound = Math.max(s.leaderRound, round);
-  // A keep-alive has no round, and names no successor.
+  // A keep-alive, which a busy leader's second thread sends, has the round 0 and names no successor.
   if (isNew || round > 0) s.successor = successor;
   resetElectionTimer(s);
 }

@@ -20,7 +20,8 @@ export function becomeFollower(s: RaftState, term: number, leader: ReplicaId | '
   const isNewTerm = term > s.term;
   if (isNewTerm) s.setTerm(term);
   if (s.leader !== leader || s.role !== 'follower') s.roleChanged();
-  // The same replica may lead again in a later term, with another log and with rounds that begin anew.
+  // The same replica may lead again in a later term, with another log, and numbering its heartbeats anew. So
+  // the follower forgets its progress in a new term too.
   if (isNewTerm || s.leader !== leader) {
     s.matched = 0;
     s.lastAcked = 0;
@@ -35,6 +36,7 @@ export function becomeFollower(s: RaftState, term: number, leader: ReplicaId | '
   if (wasLeader && leader === '') campaignSoon(s);
 }
 
+/** Drops the state of a leader. Waiting reads fail, which the index 0 shows. */
 function leaveLeadership(s: RaftState): void {
   for (const read of s.reads) {
     if (read.waiter.kind === 'read') s.readResults.push({ ctx: read.waiter.ctx, index: 0 });
@@ -117,7 +119,7 @@ export function resetElectionTimer(s: RaftState): void {
   s.electionDeadlineMs = s.nowMs + wait;
 }
 
-/** Campaigns after a short grace, unless another candidate gets this replica's vote first. */
+/** Campaigns after a short random wait, unless another candidate gets this replica's vote first. */
 export function campaignSoon(s: RaftState): void {
   const wait = s.config.successorGraceMs * (1 + s.config.random.float());
   s.electionDeadlineMs = Math.min(s.electionDeadlineMs, s.nowMs + wait);

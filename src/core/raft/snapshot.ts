@@ -30,6 +30,8 @@ export function onChunkReply(s: RaftState, from: ReplicaId, reply: ChunkReply): 
     maybeCommit(s);
     return feed(s, peer);
   }
+  // The follower still asks for the chunk in flight, and its reply is not to a later round, so nothing is
+  // lost.
   if (reply.offset === feeding.offset && reply.round <= feeding.sentRound) return;
   feeding.offset = reply.offset;
   sendChunk(s, peer);
@@ -38,8 +40,9 @@ export function onChunkReply(s: RaftState, from: ReplicaId, reply: ChunkReply): 
 export function onChunk(s: RaftState, from: ReplicaId, chunk: Chunk): void {
   followLeader(s, from, chunk.round, s.successor);
   const { index, lastTerm } = chunk;
-  // The follower has this state already, or is writing it, and then the reply waits for the write
-  // (`RaftState.send`). Entries after it were acknowledged, and must stay.
+  // The follower has this state already, or is writing it. In the second case the reply waits for the write
+  // (`RaftState.send`). The snapshot is not installed again, because entries after it were acknowledged, and
+  // must stay.
   if (index <= s.log.commit) return reply(s, from, chunk, chunk.total, true);
   if (s.log.termAt(index) === lastTerm && index <= s.log.durable) {
     s.log.commitTo(index);

@@ -14,7 +14,10 @@ import type { ReplicaId } from '../../lib/ids.ts';
 export const WINDOW_MS = 3_000;
 const SAMPLE_MS = 50;
 const SAMPLES_PER_PING = 2;
-/** The longest interval between two samples that counts in full, for lateness and for promptness (SV2). */
+/**
+ * A sample is punctual if it follows the previous one within this time (SV2). After a longer interval it
+ * shows no lateness, and promptness only for this long.
+ */
 const PUNCTUAL_MS = { late: 80, prompt: 150 } as const;
 /** A reply to a ping that is older than this is not used for a comparison. */
 export const FRESH_MS = 1_000;
@@ -35,6 +38,7 @@ const LINK_WAIT = { slow: 2, late: 2 } as const;
 interface Sample {
   readonly number: number;
   readonly atMs: number;
+  /** The time since the previous sample. */
   readonly afterMs: number;
   readonly prompt: readonly Target[];
   readonly late: readonly Target[];

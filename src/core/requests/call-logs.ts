@@ -3,6 +3,9 @@
  * (log-search.ts). Some causes leave no line with a call id: a crash, the output of a module that loads, a
  * timeout. So the API (logs.ts) takes windows of time from the request's record, in which a sandbox's other
  * lines match too, and adds lines of its own.
+ *
+ * A call id identifies one request. A request's record has its stages, the successive parts of its time, of
+ * which `function` is the time in a sandbox.
  */
 import { belongsToCall, stemOf } from '../../lib/call-id.ts';
 import type { LogFilter, LogRecord, LogWindow } from '../model/messages/query.ts';
@@ -30,7 +33,8 @@ const MIN_QUOTED_CHARS = 8;
 const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
 
 /**
- * Returns the text in lower case. Sigma has another form at the end of a word, where a search may end too.
+ * Returns the text in lower case. The Greek sigma has another form at the end of a word. Both forms are made
+ * the same, because a search may end in the middle of a word.
  */
 export const folded = (text: string): string => text.toLowerCase().replaceAll('ς', 'σ');
 
@@ -57,7 +61,8 @@ export function matchesFilter(
   if (line.wallMs < sinceMs || (untilMs !== 0 && line.wallMs > untilMs)) return false;
   if ((revision !== 0 && line.revision !== revision) || !line.text.includes(contains)) return false;
   if (containsAny.length > 0 && !containsAny.some((text) => line.text.includes(text))) return false;
-  // For a `view` token, the API passes on only a part of the search, which may be short.
+  // A short search matches parts of a call id here. For an API token with the role `view`, the API passes on
+  // only a part of the user's search, which may be short.
   if (!matchesSearch(line, search, 0)) return false;
   if (callId === '') return true;
   if (line.callId !== undefined) return belongsToCall(line.callId, callId);
@@ -121,6 +126,7 @@ export function platformLinesOf(record: RequestRecord): { wallMs: number; text: 
   return lines.map((line) => ({ wallMs: Math.ceil(line.wallMs), text: `baton: ${line.text}` }));
 }
 
+/** Describes the request's cold start, if it was slow. */
 function slowStartOf({ cold, stages }: RequestRecord): { waitMs: number; text: string } | undefined {
   const sentAt = stages.findLastIndex(({ name }) => name === 'function');
   const waits = stages.slice(0, Math.max(0, sentAt)).filter(({ name }) => name !== 'function');

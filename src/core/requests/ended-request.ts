@@ -30,7 +30,7 @@ export interface Stage {
   readonly durationMs: number;
   /** The sandbox of a `function` stage. */
   readonly sandbox?: string | undefined;
-  /** Why this send failed. */
+  /** Why the request's transmission failed, if this stage was one. */
   readonly failure?: string | undefined;
   /** The parent span that the sandbox has received. */
   readonly spanId?: string | undefined;
@@ -58,13 +58,19 @@ export interface Send {
   report: OwnerReport | undefined;
 }
 
-/** A browser's request to a function whose traffic is split. */
+/**
+ * A browser's request to a function whose traffic is split among revisions. A cookie keeps the browser on one
+ * of them.
+ */
 export interface EndedVisit {
   /** The id in the browser's cookie. */
   readonly visitor: number | undefined;
-  /** The revisions that lacked the file, before the one that responded. */
+  /** The revisions that were tried first and lacked the requested file, before the one that responded. */
   readonly missedAt: readonly RevisionId[];
-  /** Whether the request asks for a file of one build, and no cookie names that build. */
+  /**
+   * Whether the request asks for a file that only one revision's build has, and no cookie names that
+   * revision.
+   */
   readonly isOfUnknownBuild: boolean;
 }
 

@@ -25,8 +25,8 @@ export class RecordShares {
   #longest = 0;
   #size = 0;
   /**
-   * The `completeSinceMs` of functions without a share. One loses its last record only if no function has
-   * two.
+   * The `completeSinceMs` of the functions that have no share. A function loses its last record only if no
+   * function has two.
    */
   #completeSinceMs = 0;
 

@@ -49,6 +49,7 @@ const METHODS: ReadonlySet<string> = new Set([
   'TRACE',
 ]);
 
+/** Returns the request's span, followed by those of its stages. */
 export function spansOf(
   ended: EndedRequest,
   trace: RequestTrace,
@@ -75,6 +76,7 @@ export function spansOf(
     spans.push(span);
     return span;
   };
+  // An attempt of an asynchronous call also gets a span for its wait in the queue of calls.
   if (ended.dueMs !== undefined && ended.dueMs < root.startMs)
     add('backlog', ended.dueMs, root.startMs, { parentId: trace.parentId ?? root.spanId });
   const stages = requestStages(ended);
@@ -91,6 +93,7 @@ export function spansOf(
   let coldStart: Span | undefined;
   for (const [at, stage] of stages.entries()) {
     const { name, durationMs, failure, spanId } = stage;
+    // The stages from `placement` to `dispatch` get a common parent span.
     if (name === 'placement') coldStart = add('cold start', atMs, atMs + coldStartMs(stages.slice(at)), {});
     add(name === 'function' ? 'attempt' : name, atMs, atMs + durationMs, {
       ...(coldStart && { parentId: coldStart.spanId }),

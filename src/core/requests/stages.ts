@@ -25,7 +25,10 @@ export function requestStages({ arrivedMs, queuedMs, sends, headMs, endMs }: Tim
   return stages.length > limits.requestStages ? shortened(stages) : stages;
 }
 
-/** Merges the first of very many sends into one stage. */
+/**
+ * Merges the earliest stages after the admission into one, so that a request with very many sends stays
+ * within the limit.
+ */
 function shortened(stages: Stage[]): Stage[] {
   const removed = stages.splice(1, stages.length - limits.requestStages + 1);
   const durationMs = removed.reduce((sum, stage) => sum + stage.durationMs, 0);
@@ -33,8 +36,8 @@ function shortened(stages: Stage[]): Stage[] {
 }
 
 /**
- * Returns the stages of one wait. Those of a cold start count from the first arrival in the queue, so after a
- * retry only their last part belongs to this wait.
+ * Returns the stages of one wait for a sandbox. The stages of a cold start are measured from the request's
+ * first arrival in the queue. After a retry, their beginning lies before this wait, and is cut off.
  */
 function waitStages(waitMs: number, coldStart: ColdStart | undefined): Stage[] {
   if (coldStart === undefined) return [{ name: 'queue', durationMs: waitMs }];
@@ -46,6 +49,9 @@ function waitStages(waitMs: number, coldStart: ColdStart | undefined): Stage[] {
   });
 }
 
+/**
+ * Returns the stages of one send: the time in the sandbox, or the forwarding followed by the owner's stages.
+ */
 function sendStages({ sentMs, sandbox, spanId, failure, report }: Send, untilMs: number): Stage[] {
   const durationMs = untilMs - sentMs;
   if (sandbox !== undefined)
@@ -57,7 +63,8 @@ function sendStages({ sentMs, sandbox, spanId, failure, report }: Send, untilMs:
     ...remote,
   ];
   if (spanId === undefined) return stages;
-  // The owner passes the same parent to each sandbox that it tries.
+  // The owner passes the same parent span to each sandbox that it tries. Only one stage can have that id, so
+  // the last such attempt gets it.
   const parent = Math.max(
     0,
     stages.findLastIndex(({ name }) => name === 'function'),

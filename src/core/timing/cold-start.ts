@@ -26,8 +26,8 @@ export function coldStartOf(wait: Wait, times: StartTimes): ColdStart | undefine
   const { arrivedMs, demandedMs, endpointMs, dispatchedMs } = wait;
   const { placement, delivery: command, start } = times;
   const travel = micros(endpointMs - demandedMs) - placement - command - start;
-  // A report also lists the queued request, and may be sent before the demand. The start then began during
-  // the queue stage.
+  // The data plane's periodic report also lists the queued request, and may be sent before the demand. The
+  // start then began during the stage `queue`, which is shortened by that overlap.
   const queue = micros(demandedMs - arrivedMs) + Math.min(0, travel);
   if (queue < -micros(TOLERATED_MS)) return undefined;
   return {

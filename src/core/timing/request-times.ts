@@ -23,7 +23,10 @@ export class RequestTimes {
     this.#of(revision).coldStart = coldStart;
   }
 
-  /** Removes and returns the times of up to `most` revisions, first those that have waited longest. */
+  /**
+   * Removes and returns the times of up to `most` revisions, first those that have been unreported for
+   * longest.
+   */
   take(most: number): RevisionTimes[] {
     const taken: RevisionTimes[] = [];
     for (const [revision, { warm, coldStart }] of this.#revisions) {

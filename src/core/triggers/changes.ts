@@ -1,8 +1,11 @@
 /**
  * The warnings about effects on a function's triggers that its owner may not expect after a deployment or a
- * change of traffic. A trigger waits while no revision that handles its calls has traffic. A stream trigger
- * keeps its position in the stream when its keys change, and loses it when it is removed. The API adds these
- * warnings to its replies.
+ * change of traffic. The API adds them to its replies. A trigger calls a function on a schedule, or for each
+ * message of a NATS stream.
+ *
+ * A trigger that came with new code waits until that revision (`since`) or a later one has traffic. A stream
+ * trigger keeps its position in the stream when its settings change, and loses the position when it is
+ * removed.
  */
 import { percentOf, type FunctionRecord } from '../model/function.ts';
 import { isSchedule, positionOf, triggerText, type Trigger } from '../model/functions/trigger.ts';
@@ -15,6 +18,7 @@ export function holdReason(record: FunctionRecord, { since }: Trigger): string |
   return `it came with revision ${since}, and waits until that or a later one has traffic`;
 }
 
+/** Returns a warning for each trigger that waits. */
 export function holdWarnings(record: FunctionRecord): string[] {
   return (record.settings?.triggers ?? []).flatMap((trigger) => {
     const reason = holdReason(record, trigger);

@@ -5,6 +5,9 @@
  * the decision. A trigger never guesses: without a position that fits the stream, it waits for its owner's
  * choice.
  *
+ * A work queue is a stream that deletes each acknowledged message, and a mirror is a stream that copies
+ * another. An event is an entry in the cluster's list of events.
+ *
  * - The stream is the same: the trigger continues after its position, or with the first message that is left.
  *   The event names dropped ones.
  * - The stream was created again, or is a work queue: it continues with the first message.
@@ -20,7 +23,7 @@
 export type StreamStart = 'first' | 'new' | number;
 
 export interface StreamPosition {
-  /** All messages up to this one are calls, or were not meant for the trigger. */
+  /** Each message up to this one has become a call, or was not meant for the trigger. */
   readonly seq: number;
   /**
    * When the consumer was created, on the source's clock. A younger stream is another one under the same
@@ -34,10 +37,11 @@ export type StreamCursor =
   | { readonly kind: 'unstarted' }
   | ({ readonly kind: 'reached' } & StreamPosition)
   /**
-   * The position does not fit the stream. That is stored, because new messages would hide that the stream
-   * went back.
+   * The position does not fit the stream. This finding is stored, because the stream may have gone back to an
+   * earlier number, and new messages would hide that later.
    */
   | { readonly kind: 'lost'; readonly why: string }
+  /** The function's owner has chosen where the trigger continues. */
   | { readonly kind: 'chosen'; readonly from: StreamStart };
 
 /** The state of a stream at its source. Times are on the source's clock. */
@@ -56,7 +60,7 @@ export interface SourceStream {
 export type Resumption =
   /** `note` is the text for an event. */
   | { readonly kind: 'start'; readonly from: StreamStart; readonly note?: string }
-  /** With `isFinal`, the cursor must not be used later either. */
+  /** With `isFinal`, the stored position must not be used later either, even if the stream changes. */
   | { readonly kind: 'wait'; readonly why: string; readonly isFinal: boolean };
 
 const GONE = 'its consumer is gone';

@@ -4,6 +4,9 @@
  * replace by compare-and-set. A tick that is more than `limits.tickGraceMs` late counts as missed. The cursor
  * can move back, because a clock that was ahead must not silence the schedule.
  *
+ * To enqueue a tick is to store its asynchronous call. A tick overlaps if the previous tick's call has not
+ * ended, and is then skipped by default. The grace is `limits.tickGraceMs`.
+ *
  *   TK1  A tick is decided once: the cursor passes it in the same write that chooses to enqueue or skip it.
  *   TK2  A tick that was chosen is enqueued before the cursor moves again, by this leader or a later one.
  *   TK3  The cursor moves back only over ticks that were never enqueued.
@@ -20,7 +23,9 @@ import type { Schedule, SchedulePolicy } from '../model/functions/trigger.ts';
  */
 const HOLD_MS = (limits.tickGraceMs * 2) / 3;
 const HOLD_POLL_MS = 50;
-/** A cursor that is less far ahead of the clock is waited for. */
+/**
+ * If the cursor is ahead of the clock by less than this, it does not move back, and the schedule just waits.
+ */
 const REWIND_MS = 10_000;
 /**
  * A tick runs again only if the clock is further behind the cursor than this (TK4). The clocks of two leaders
@@ -29,6 +34,7 @@ const REWIND_MS = 10_000;
 const REPEAT_MS = 2 * MAX_SKEW_MS;
 /** A cursor keeps this many of its latest gaps, and as many of its longest. */
 const MAX_GAPS = 4;
+/** A cursor keeps at most this many decided spans. */
 const MAX_DECIDED = 16;
 
 /** The times of a schedule's ticks. All times are wall-clock milliseconds. */
@@ -87,8 +93,9 @@ export type Step =
     };
 
 /**
- * Whether the schedule keeps an interval, instead of having fixed times of day. Daylight saving follows the
- * same rule.
+ * Whether the schedule keeps an interval, instead of having fixed times of day. That is so if its seconds,
+ * minutes or hours have a wildcard or a step. Changes of daylight saving time are handled by the same
+ * distinction.
  */
 export function isInterval(schedule: Schedule): boolean {
   if ('every' in schedule || schedule.cron === '@hourly') return true;
@@ -99,8 +106,8 @@ export function isInterval(schedule: Schedule): boolean {
 }
 
 /**
- * Returns the end of the decided ticks that the clock is about to pass, or undefined if its next tick is
- * undecided.
+ * Returns the end of the decided ticks that the clock is about to pass, or undefined if the clock's next tick
+ * is undecided.
  */
 export function decidedUntil(cursor: Cursor, timetable: Timetable, nowMs: number): number | undefined {
   if (cursor.atMs > nowMs) return cursor.atMs;
@@ -120,6 +127,7 @@ export function nextTick(
   return tickMs;
 }
 
+/** Returns the schedule's next step: to wait, to enqueue a tick, or to store a new cursor. */
 export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Timetable, now: Situation): Step {
   const { chosen, catchUpMs = 0 } = cursor;
   const { nowMs } = now;
@@ -143,7 +151,8 @@ export function nextStep(cursor: Cursor, policy: SchedulePolicy, timetable: Time
   const overlaps = policy.overlap === undefined && tickMs > catchUpMs;
   if (!overlaps || chosen === undefined || now.openSinceMs === undefined)
     return { kind: 'move', cursor: { ...cursor, atMs: tickMs, chosen: { tickMs } } };
-  // A call that was enqueued late, or waited for this leader, still gets its whole interval.
+  // The previous call has not ended. If it was enqueued late, or waited for this leader, it still gets its
+  // whole interval before this tick is skipped.
   const fairMs = Math.max(now.openSinceMs + tickMs - chosen.tickMs, now.leadingSinceMs + HOLD_MS);
   if (nowMs < Math.min(fairMs, Math.max(tickMs, now.leadingSinceMs) + HOLD_MS))
     return { kind: 'wait', untilMs: nowMs + HOLD_POLL_MS };
@@ -161,6 +170,7 @@ const lengthOf = ([fromMs, toMs]: Span): number => toMs - fromMs;
 const gapsOf = ({ gaps = [], gap }: Cursor): readonly Span[] =>
   gap === undefined ? gaps : inOrder([...gaps, gap]);
 
+/** Moves the cursor over missed ticks, and records them as a gap. */
 function dropUntil(cursor: Cursor, atMs: number): Cursor {
   const all: Span[] = [...gapsOf(cursor), [cursor.atMs, atMs]];
   const longest = all

@@ -29,8 +29,8 @@ export interface SharedFiles {
 }
 
 /**
- * Adds shared files to the size of their user that is evicted last. So they count once, and an eviction frees
- * the stated bytes.
+ * Adds the size of shared files to one of the artifacts or images that link to them: the one that is removed
+ * last. So the files count once, and each removal frees the stated bytes.
  */
 export function chargeShared(
   cached: readonly (CachedCode & { readonly shared: readonly SharedFiles[] })[],
@@ -61,8 +61,8 @@ export function lacksInodes({ inodes }: DiskSpace): boolean {
 }
 
 /**
- * Whether the disk would be short of space or inodes after the write. That begins well above the free space
- * at which logs, pulls and the queue stop.
+ * Whether the disk would be short of space or inodes after a write of `wantedBytes`. That begins well above
+ * the free space at which logs, pulls of images and the queue of asynchronous calls stop writing.
  */
 export function isShort(space: DiskSpace, wantedBytes: number): boolean {
   if (lacksInodes(space)) return true;
@@ -92,7 +92,7 @@ export function nextEviction(
   wantedBytes: number,
 ): Digest | undefined {
   const idle = cached.filter(({ isInUse }) => !isInUse).toSorted((a, b) => a.usedMs - b.usedMs);
-  // The last unused one may exceed the budget. Otherwise each of its cold starts would fetch it.
+  // A single unused artifact may exceed the budget. Otherwise each of its cold starts would fetch it again.
   const isOverBudget = idle.length > 1 && budgetLeft(cached, space) < 0;
   return isShort(space, wantedBytes) || isOverBudget ? idle[0]?.digest : undefined;
 }

@@ -75,7 +75,7 @@ export class CachedArtifacts {
     return going;
   }
 
-  /** Forgets an artifact, and returns whether there is something to report. */
+  /** Forgets an artifact without having it deleted, and returns whether there is something to report. */
   drop(digest: Digest): boolean {
     this.#retained.delete(digest);
     return this.#unlist(digest);

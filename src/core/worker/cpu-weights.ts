@@ -3,6 +3,9 @@
  * function that sets no `cpu` are siblings. They share one weight, so that the function takes no CPU from its
  * neighbours by scaling. Only its busy jails count, because idle ones must not cost it its share.
  *
+ * A weight is a jail's relative share of the CPU when cores are scarce. A review is the periodic division of
+ * the weights.
+ *
  * A counter of CPU time does not show how long a jail has waited for a core. But the kernel gives all jails
  * that wait the same time per unit of weight. So a jail counts as busy in proportion to the one that got the
  * most.
@@ -27,6 +30,7 @@ export interface Weight {
 
 interface Member {
   readonly jail: string;
+  /** The key that siblings share. A jail whose function sets `cpu` has a key of its own. */
   readonly group: string;
   weight: number;
   /** The jail's counter at the last review. `gotMs` is the counter's rise per unit of weight. */
@@ -66,7 +70,8 @@ export class CpuWeights {
     this.#members.delete(jail);
     siblings.delete(member);
     if (siblings.size === 0) this.#groups.delete(member.group);
-    // The next review may be hours away, so these counters would be too old for it.
+    // Reviews stop while no jails are siblings. The next may be hours away, so these counters would be too
+    // old for it.
     if (!this.hasSiblings) for (const other of this.#members.values()) other.usedMs = Infinity;
     return siblings.size === 1 ? divide(siblings, Infinity) : [];
   }

@@ -5,6 +5,7 @@
 import type { DiscardedLines, DiscardReason } from '../model/messages/query.ts';
 import type { LineBatch } from './line-queues.ts';
 
+/** Returns the entry for these lines. Its `cursor` is the number of the last one. */
 export function discardedOf({ uid, lines }: LineBatch, reason: DiscardReason): DiscardedLines {
   let [fromMs, toMs] = [Number.POSITIVE_INFINITY, 0];
   for (const { wallMs } of lines) {
@@ -14,6 +15,7 @@ export function discardedOf({ uid, lines }: LineBatch, reason: DiscardReason): D
   return { uid, reason, lines: lines.length, fromMs, toMs, cursor: lines.at(-1)?.cursor ?? 0 };
 }
 
+/** Adds an entry to the account, and merges it with one of the same function and reason. */
 export function withDiscarded(account: readonly DiscardedLines[], added: DiscardedLines): DiscardedLines[] {
   const known = account.find(({ uid, reason }) => uid === added.uid && reason === added.reason);
   if (known === undefined) return [...account, added];

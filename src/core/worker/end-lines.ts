@@ -4,7 +4,7 @@
  */
 import type { SandboxStatus } from '../model/sandbox.ts';
 
-/** The driver's reasons for a start that nobody needs any more. */
+/** The reasons that the driver, which runs the sandboxes, gives for a start that nobody needs any more. */
 const CANCELED: ReadonlySet<string> = new Set(['killed', 'killed before it started']);
 /** The statuses of an orderly exit: success, and death by the SIGTERM that the sandbox was sent. */
 const ORDERLY_STATUSES: ReadonlySet<number> = new Set([0, 143]);
@@ -15,7 +15,8 @@ export const ENDED_WITH_WORKER =
 
 /**
  * Returns the line for a sandbox's end, or undefined if the end is normal.
- * @param state its last state, or undefined if it was paused, and is evicted or has failed to resume
+ * @param state its last state. It is undefined for a paused sandbox that is being ended, or has failed to
+ * resume
  * @param reason the reason that the driver gives
  */
 export function endLineOf(

@@ -7,7 +7,8 @@ import type { MemoryRoom } from '../model/messages/memory-room.ts';
 import type { HostMemory } from './types.ts';
 
 /**
- * The usual reserve. It is less than that of pause-cache.ts, so that paused sandboxes stop before idle ones.
+ * The usual reserve, as a share of the host's memory within bounds. Paused sandboxes must leave a larger one
+ * (pause-cache.ts), so they are stopped before idle running ones.
  */
 const RESERVE = { share: 1 / 16, leastMiB: 128, mostMiB: 512 } as const;
 /** The smallest reserve. Below this, the kernel drops the code of running programs, and the host stalls. */
@@ -16,7 +17,8 @@ export const LAST_RESERVE_MIB = 32;
 export function roomOf(host: HostMemory): MemoryRoom {
   const { totalMiB, availableMiB, sandboxesMiB, swapMiB = 0, jailsLeftMiB = Infinity, mappedMiB = 0 } = host;
   const usualMiB = Math.min(RESERVE.mostMiB, Math.max(RESERVE.leastMiB, totalMiB * RESERVE.share));
-  // On a laptop that other programs have filled, a few small sandboxes need only a small reserve.
+  // The reserve is no larger than the sandboxes' present use. So a few small sandboxes can still start on a
+  // laptop that other programs have filled.
   const reserveMiB = Math.max(LAST_RESERVE_MIB, Math.min(usualMiB, sandboxesMiB));
   return {
     totalMiB,

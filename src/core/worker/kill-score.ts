@@ -4,6 +4,9 @@
  * (proc_pid_oom_score_adj(5)). This file chooses the scores, and the drivers in src/sandbox write them. Every
  * jail has a score above that of other programs.
  *
+ * A further sandbox is one beside an older one of its revision on this worker. A task runs a command, a trial
+ * tests a deployment, and a template is a process from which sandboxes are cloned.
+ *
  * Without jails, only the size counts. runc and gVisor do not reveal whether the host or `memoryLimit` caused
  * a kill, so there it counts as a crash.
  */
@@ -50,8 +53,9 @@ const MARGIN = 100;
 const STEP = 25;
 
 /**
- * Returns the lower score that a serving sandbox has while a trial, a release command or a start that may not
- * fit is in progress. By its rank alone, a large sandbox would be killed before that. At other times it may
+ * Returns the lower score that a serving sandbox has while a trial, a deployment's release command, or a
+ * start that may not fit is in progress. With its usual score, a large serving sandbox would be killed before
+ * such a start, because of its share of the memory. At other times it keeps the usual score, because it may
  * be the one that leaks.
  * @param share its share of the memory that jails can use, from 0 to 1
  */

@@ -8,8 +8,8 @@ import type { LogOwner, LogRecord } from '../model/messages/query.ts';
 
 const LINE_OVERHEAD = 100;
 /**
- * The queue of the uid 0 counts this many times its size. It has the lines of new functions' trials, and
- * those of failed ones are never taken.
+ * The queue of the uid 0 counts this many times its size, so it loses lines early. It has the lines of
+ * sandboxes that test a new function, which has no uid yet. If the test fails, those lines are never taken.
  */
 const TRIAL_WEIGHT = 8;
 

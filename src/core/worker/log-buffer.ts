@@ -17,6 +17,7 @@ import type { LogSearch } from './log-search.ts';
  * end.
  */
 const REMEMBERED_ENDS = 256;
+/** The uid under which the lines of functions without a uid are stored. */
 const TRIALS = functionUid(0);
 
 export interface LogSource extends LogOwner {
@@ -116,6 +117,7 @@ export class LogBuffer {
     return line;
   }
 
+  /** Call this when a sandbox has ended. */
   end(sandbox: SandboxId): void {
     this.#ended.add(sandbox);
     if (this.#ended.size <= REMEMBERED_ENDS) return;
@@ -140,6 +142,7 @@ export class LogBuffer {
     this.#saving = undefined;
   }
 
+  /** Takes the records of the lines that did not fit the buffer. */
   takeDropped(): DroppedLines[] {
     const dropped = [...this.#dropped.values()].filter(({ uid }) => uid !== TRIALS);
     for (const { uid } of dropped) this.#dropped.delete(uid);
@@ -152,6 +155,7 @@ export class LogBuffer {
     return owner && { uid, name: owner.name, lines: this.#queues.take(uid, Number.POSITIVE_INFINITY) };
   }
 
+  /** Adds the buffer's lines, and the records of its dropped ones, to a search. */
   search(search: LogSearch): void {
     for (const dropped of this.#dropped.values())
       if (search.selects(dropped)) for (const entry of dropped.discarded) search.addDiscarded(entry);

@@ -72,7 +72,8 @@ export class LogSearch {
   }
 
   /**
-   * Call this for every selected function before the search first waits. Later lines belong to the next page.
+   * Notes the cursor of a function's newest line. Call this for every selected function before the search
+   * first waits for the disk. Lines that are written later belong to the next page.
    */
   endsAt(cursor: number): void {
     this.#end = Math.max(this.#end, cursor);
@@ -98,8 +99,8 @@ export class LogSearch {
 
   /**
    * Whether the range must still be searched for this page.
-   * @param isLate makes the page end before the range, unless the next page would then begin where this one
-   * did
+   * @param isLate whether the search has used up its time. The page then ends before this range, unless the
+   * next page would then begin where this one did
    */
   continuesWith(range: LineRange, isLate: boolean): boolean {
     const entry = this.#entryOf(range);
@@ -184,6 +185,9 @@ export class LogSearch {
     this.#reachedMs = wallMs;
   }
 
+  /**
+   * Returns the position at which the search enters the range. `#exitOf` returns that at which it leaves it.
+   */
   #entryOf({ first, last }: LineRange): number {
     return this.#sign === 1 ? first : -last;
   }

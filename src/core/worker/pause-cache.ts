@@ -65,6 +65,7 @@ export class PauseCache {
   readonly #evicted = new Map<SandboxId, number>();
   /** No paused sandbox expires before this. */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
+  /** Whether the sandboxes may have outgrown the worker's capacity since the last check. */
   #mayBeOverfull = false;
 
   constructor(capacity: WorkerCapacity) {
@@ -85,8 +86,8 @@ export class PauseCache {
   }
 
   /**
-   * Records a create command, and returns the paused sandbox that it resumes, if any. That is the latest one,
-   * so that unneeded ones expire.
+   * Records a create command, and returns the paused sandbox that it resumes, if any. Of several it takes the
+   * one that was paused last, so that the others expire if they are not needed.
    */
   create(create: CreateSandbox): SandboxId | undefined {
     let found: SandboxId | undefined;
@@ -116,8 +117,8 @@ export class PauseCache {
   }
 
   /**
-   * Call this when a sandbox is paused. `revision` is passed in because the create command of an adopted
-   * trial has none.
+   * Call this when a sandbox is paused. `revision` is passed in because a sandbox that began as the test of a
+   * deployment had no revision in its create command.
    */
   pause(id: SandboxId, revision: RevisionId, nowMs: number): void {
     const running = this.#running.get(id);
@@ -263,8 +264,8 @@ function isSameRevision({ revision, create: first }: Paused, create: CreateSandb
 }
 
 /**
- * Returns a key that is the same for a template and its clones. A trial has no revision id yet, and a task is
- * no clone.
+ * Returns a key that is the same for a template and its clones. It uses the revision's number, because the
+ * test of a deployment has no revision id yet. A task, which runs a command, is never a clone.
  */
 const templateKeyOf = ({ name, number, task }: CreateSandbox): string =>
   task === undefined ? `${name}/${number}` : '';

@@ -33,6 +33,7 @@ export class RevisionCpu {
     return this.#saturatedSinceMs;
   }
 
+  /** Whether the revision has so few sandboxes that it may grow even while it is saturated. */
   get isSmall(): boolean {
     return this.sandboxes.size < FEW_SANDBOXES_PER_CORE * this.#cores;
   }

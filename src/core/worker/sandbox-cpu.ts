@@ -28,8 +28,9 @@ export class SandboxCpu {
   }
 
   /**
-   * Returns the use of each revision, and forgets the sandboxes that have ended. Trials and tasks count for
-   * the revision 0.
+   * Returns the use of each revision, and forgets the sandboxes that have ended. Sandboxes without a
+   * revision, which test a deployment or run a command, count for the revision 0.
+   * @param cores the number of cores that the worker's sandboxes can use
    */
   usage(sandboxes: ReadonlyMap<SandboxId, SandboxStatus>, cores: number): CpuUsage {
     const sums = new Map<RevisionId, number>();

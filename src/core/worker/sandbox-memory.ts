@@ -23,7 +23,10 @@ interface Sizes {
   leastMiB: number;
 }
 
-/** Whether the leader counts the sandbox towards its revision. */
+/**
+ * Whether the leader counts the sandbox towards its revision. It does not count one that tests a deployment
+ * (`trial`), runs a command (`task`), or is paused.
+ */
 const isOfRevision = ({ trial, task, state }: SandboxStatus): boolean =>
   !trial && task === undefined && state !== 'paused';
 
@@ -90,8 +93,8 @@ export class SandboxMemory {
       sizes.sumMiB += usedMiB;
       sizes.largestMiB = Math.max(sizes.largestMiB, usedMiB);
       if (status.state === 'starting' || status.resumes !== undefined) continue;
-      // The kernel charges the pages that clones share to their template, which a first clone has to load
-      // too.
+      // A clone is forked from a template, a process that has loaded the function. The kernel charges their
+      // shared pages to the template. A first clone has to load the template too, so its size is added.
       const templateMiB = (status.clonedFrom && this.#measured.get(status.clonedFrom)?.usedMiB) || 0;
       sizes.leastMiB = Math.min(sizes.leastMiB, leastMiB + templateMiB);
     }

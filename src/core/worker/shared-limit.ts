@@ -6,8 +6,8 @@
  */
 
 /**
- * The share of the limit that must stay free. It is less than the reserve of pause-cache.ts, so that paused
- * sandboxes are evicted first.
+ * The share of the limit that must stay free. Paused sandboxes must leave more free (pause-cache.ts), so they
+ * are stopped before a running one is killed.
  */
 const RESERVE_SHARE = 0.08;
 /** The assumed growth of the memory, which is about as fast as two cores fill new pages. */

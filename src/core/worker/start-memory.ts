@@ -68,6 +68,7 @@ export class StartMemory {
     this.#probe = probe;
   }
 
+  /** Whether the start may begin now (SM1 to SM3). */
   allows(revision: string, start: SizedStart, nowMs: number): boolean {
     this.#forgetGrown(nowMs);
     const isAwaited = ({ readyMs, beganMs }: Recent): boolean =>
@@ -125,6 +126,8 @@ export class StartMemory {
     for (const { sizeMiB } of starting) freeMiB -= sizeMiB;
     return optional.flatMap(([revision, starts]) => {
       const [first] = starts;
+      // If the revision's size is unknown, and a start in progress is about to show it, nothing is reported
+      // yet.
       const isMeasuredSoon = starting.some((one) => one.revision === revision && one.knownMiB === 0);
       if (first === undefined || (isMeasuredSoon && !this.#serving.has(revision))) return [];
       const sizeMiB = Math.max(1, this.#sizeOf(revision, first));

@@ -29,8 +29,8 @@ export class StemCellDemand {
   }
 
   /**
-   * Returns the number to have while starts go on. A boot takes the processor from them, so it is only what
-   * the present rate needs.
+   * Returns the number of cells to have while starts go on. The boot of a cell takes CPU from those starts,
+   * so this is only as many as the present rate needs.
    */
   needed(nowMs: number): number {
     return this.#busiest(2 * SECOND_MS, nowMs);

@@ -34,6 +34,7 @@ export class TaskOutput {
     this.#bytes += sizeOf(chunk);
   }
 
+  /** Discards the chunks before the number `at`. */
   discardBefore(at: number): void {
     const discarded = this.#chunks.splice(0, Math.max(0, at - this.#first));
     this.#first += discarded.length;

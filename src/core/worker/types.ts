@@ -2,6 +2,10 @@
  * The options, inputs and effects of a worker's core (worker-core.ts). The role in src/worker carries out the
  * effects in order, and starts none before an earlier `persist` is durable. A trial is a sandbox that tests a
  * deployment, a jail is an isolated sandbox, and a template is a process from which sandboxes are cloned.
+ *
+ * The driver is the worker's code that starts and stops sandboxes. A cordoned worker is closed to new
+ * sandboxes, and a draining one has its sandboxes moved to others. `WorkerHeartbeat` explains the options
+ * that the worker only reports.
  */
 import type { Digest, SandboxId } from '../../lib/ids.ts';
 import type { CreateSandbox, Prefetch } from '../model/messages/command.ts';
@@ -24,7 +28,10 @@ export interface WorkerCoreOptions {
   readonly hostId?: string | undefined;
   readonly labels: readonly Label[];
   readonly heartbeatMs: number;
-  /** A trial that was not adopted in this time is killed, because its leader is gone. */
+  /**
+   * A trial is killed unless the leader has made it a sandbox of the new revision (adopted it) within this
+   * time. Its leader is then probably gone.
+   */
   readonly trialLifetimeMs: number;
   /** The highest fence in the worker's state file. */
   readonly fence: Fence;
@@ -48,8 +55,8 @@ export interface HostMemory {
   /** The free swap space. It is absent if a cgroup's limit applies. */
   readonly swapMiB?: number | undefined;
   /**
-   * The room below the limit of all jails, or else below that of shared-limit.ts. It is absent if there is no
-   * such limit.
+   * The memory that is left below the common limit of all jails. Without jails, it is that below the limit
+   * which sandboxes share with their worker (shared-limit.ts). It is absent if there is no such limit.
    */
   readonly jailsLeftMiB?: number | undefined;
 }
@@ -81,7 +88,10 @@ export type WorkerEffect =
       readonly report: WorkerReport;
     }
   | { readonly kind: 'start'; readonly create: CreateSandbox }
-  /** Stop the sandbox after its requests. `isInUse` means that the leader has not withdrawn it first. */
+  /**
+   * Stop the sandbox after its requests. `isInUse` means that the leader has not taken its endpoint from the
+   * data planes first.
+   */
   | { readonly kind: 'drain'; readonly sandbox: SandboxId; readonly graceMs: number; readonly isInUse?: true }
   /** Resume a paused sandbox instead of starting one. Call `onStarted` or `onResumeFailed` afterwards. */
   | { readonly kind: 'resume'; readonly create: CreateSandbox; readonly paused: SandboxId }

@@ -1,14 +1,17 @@
 /**
- * A worker's list of withdrawn sandboxes whose TCP address a data plane may still have. Such a port must not
- * go to another function yet, or that would get this one's requests. worker-core.ts frees it when a beacon's
- * `storedSeq` shows that all data planes have stored the withdrawal (stored-seq.ts in the leader). Otherwise
- * the port rests for a fixed time.
+ * A worker's list of withdrawn sandboxes, which the leader has taken out of service, but whose TCP address a
+ * data plane may still have. Such a port must not go to another function yet, because that function would get
+ * the old one's requests.
+ *
+ * The leader broadcasts withdrawals in numbered batches. A beacon's `storedSeq` is the last batch that all
+ * data planes have stored (stored-seq.ts in the leader), and worker-core.ts frees the ports up to it. Without
+ * that, a port stays unused for a fixed time.
  */
 import type { SandboxId } from '../../lib/ids.ts';
 
 /**
- * The list has room for as many sandboxes as there are ports. The ports of further ones rest for the full
- * time.
+ * The list has room for as many sandboxes as there are ports. The ports of further ones stay unused for the
+ * full time.
  */
 const MOST = 65_536;
 

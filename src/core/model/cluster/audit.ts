@@ -5,8 +5,9 @@
  */
 
 /**
- * The author of a revision. The leader sets `token`. The other fields come from the client, and are empty if
- * it sent none.
+ * The author of a revision. The leader sets `token`, the name of the API token. The other fields come from
+ * the client, and are empty if it sent none: the git commit, whether there were uncommitted changes, and a
+ * message.
  */
 export interface Author {
   readonly token: string;
@@ -23,7 +24,10 @@ export interface AuditRecord {
   readonly action: string;
   /** The name of the changed object, or empty for the cluster. */
   readonly object: string;
-  /** Whether the object is a function, so that a token with its prefix may read the record. */
+  /**
+   * Whether the object is a function. A token that is limited to a prefix of function names may then read the
+   * record, if the name has that prefix.
+   */
   readonly isFunction: boolean;
   /** The revision that was deployed or got all traffic, or 0 for none. */
   readonly revision: number;

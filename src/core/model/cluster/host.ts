@@ -34,7 +34,10 @@ export interface HostKeys {
 
 export interface HostRestart {
   readonly sinceMs: number;
-  /** The worker's cordon before the drain. It is absent if the worker was not drained. */
+  /**
+   * Whether the worker took new sandboxes before it was drained (emptied) for the restart. It is absent if
+   * the worker was not drained.
+   */
   readonly cordon?: Cordon;
 }
 
@@ -49,6 +52,7 @@ export interface Host {
   readonly keys: HostKeys;
   /** The hash of the agent's secret. It is empty until an agent has taken the host. */
   readonly secretHash: string;
+  /** The passwords with which the host's processes connect to NATS. */
   readonly passwords: Sealed;
   /** The number of the host's data planes, by default one. They share a key and a password. */
   readonly dataPlanes?: number;
@@ -57,7 +61,10 @@ export interface Host {
    * removes the host.
    */
   readonly ephemeralMs?: number;
-  /** For an ephemeral host, whether its worker last reported volumes. */
+  /**
+   * For a host with `ephemeralMs`, whether its worker last reported volumes, which are directories with
+   * functions' data.
+   */
   readonly hasVolumes?: boolean;
   readonly restart?: HostRestart;
   /**
@@ -82,6 +89,7 @@ export interface JoinToken {
   readonly hash: string;
   readonly isReplica: boolean;
   readonly expiresMs: number;
+  /** How many hosts the token may admit. `used` is how many it has admitted. */
   readonly uses: number;
   readonly used: number;
   /** The `ephemeralMs` of the hosts that the token admits. */
@@ -92,7 +100,7 @@ export interface JoinToken {
   readonly createdMs?: number;
   /** The name of the API token that created it. */
   readonly createdBy?: string;
-  /** The fingerprint of the authority that the token pins. */
+  /** The fingerprint of the certificate authority that the token names. */
   readonly fingerprint?: string;
 }
 
@@ -106,7 +114,9 @@ export interface Authority {
 }
 
 export interface Authorities {
+  /** The progress of a replacement of the authority (hosts/authority.ts). */
   readonly phase: 'stable' | 'trusting' | 'issuing' | 'dropping';
+  /** The authority that signs the hosts' certificates. */
   readonly issuer: Authority;
   /** A second trusted authority: the successor while `trusting`, and the predecessor while `issuing`. */
   readonly other?: Authority;
@@ -116,11 +126,18 @@ export interface Authorities {
 
 export interface HostsCluster {
   readonly authorities: Authorities;
-  /** The fingerprint of the first authority. It identifies a repeated `InitHosts`. */
+  /**
+   * The fingerprint of the first authority. It shows whether the API call that sets up the cluster,
+   * `InitHosts`, is a repetition.
+   */
   readonly firstFingerprint: string;
   /** The tokens, the passwords of NATS servers, and the keys for secrets. */
   readonly credentials: Sealed;
   readonly certificateLifetimeMs: number;
+  /**
+   * The names under which the whole cluster is reached: by clients of the API, and in `callerNames` by
+   * callers of functions.
+   */
   readonly apiNames: readonly string[];
   readonly callerNames: readonly string[];
 }

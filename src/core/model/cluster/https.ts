@@ -3,6 +3,9 @@
  * from an authority, and the messages that bring them to data planes (docs/internals/adr/0050-https.md). The
  * records are replicated, so any leader can continue an order, and core/https decides the steps. All times
  * are of the wall clock.
+ *
+ * An order is the process of obtaining one certificate. In a challenge, the authority fetches a path from the
+ * host to check that it leads here. A budget tracks one of the authority's rate limits.
  */
 
 /** A value that is encrypted like that of a secret (secret.ts). */
@@ -40,9 +43,12 @@ export interface Certificate extends Chain, Selectable {
   /** The private key, as PEM. */
   readonly key: Encrypted;
   readonly storedMs: number;
-  /** The directory of the authority from which it was ordered. It is empty for an uploaded certificate. */
+  /**
+   * The ACME directory (the URL of the API) of the authority that issued it. It is empty for an uploaded
+   * certificate.
+   */
   readonly directory: string;
-  /** The prefix of the API token that uploaded it. */
+  /** If it was uploaded, the prefix of function names to which the uploader's API token is limited. */
   readonly prefix: string;
 }
 
@@ -58,7 +64,8 @@ export interface AcmeOptions {
   /** The roots that verify the directory, as PEM. If it is empty, the system's are used. */
   readonly ca: string;
   /**
-   * The name server for the check before an order, as `address:port`. If it is empty, the system's is used.
+   * The name server for the check, before an order, that a host name leads here. It is written
+   * `address:port`. If it is empty, the system's is used.
    */
   readonly resolver: string;
   readonly skipsCheck: boolean;
@@ -134,13 +141,17 @@ export interface PublicPorts {
 
 /** A data plane asks for the certificates that it lacks. */
 export interface CertificatePull {
+  /** The data plane's public key, for which the leader encrypts the private keys. */
   readonly sealingKey: string;
   /** The fingerprints of the certificates that the data plane has. */
   readonly held: readonly string[];
 }
 
 export interface CertificatePage {
-  /** If this is empty, the data plane has all that the leader can send, and the other fields apply. */
+  /**
+   * The certificates that the data plane lacks. If this is empty, it has all that the leader can send, and
+   * only then do the other fields apply.
+   */
   readonly added: readonly ServedCertificate[];
   readonly removed: readonly string[];
   /**

@@ -12,7 +12,7 @@ export type ChoiceKind = (typeof CHOICE_KINDS)[number];
 
 /**
  * The parts of a function that commands choose one by one. `secrets` are those that come with the deployment
- * of a preview.
+ * of a preview, which is a temporary copy of a function.
  */
 export const VALUE_NAMES: readonly ValueName[] = ['existence', 'traffic', 'secrets', ...SETTING_NAMES];
 
@@ -31,6 +31,7 @@ export interface Choice {
   readonly wallMs: number;
 }
 
+/** The facts about its place in the order that the leader adds to a command. */
 export interface Order {
   readonly choice: Choice;
   /**
@@ -39,11 +40,14 @@ export interface Order {
    */
   readonly isRefusable: boolean;
   /**
-   * The values that the command chooses even if it does not change them. Entries of 0.11 lack the list, and
-   * choose all or none.
+   * The values that the command chooses even if it does not change them. Log entries of release 0.11 lack the
+   * list, and choose all values or none.
    */
   readonly stated?: readonly ValueName[];
-  /** The function's `specIndex`, if the leader has seen that its routes do not start. */
+  /**
+   * The log index of the function's last change, if the leader has seen that the revisions which got traffic
+   * in it do not start.
+   */
   readonly unstartedAt?: number;
 }
 
@@ -52,7 +56,7 @@ export interface LatestChoice {
   /** The name of a function, or the pattern of a deleted preview's functions, such as `shop*--pr-12`. */
   readonly name: string;
   readonly choice: Choice;
-  /** The function's generation after the command, or 0 after a deletion. */
+  /** The function's generation (count of changes) after the command, or 0 after a deletion. */
   readonly generation: number;
   /** The deployed revision, or else the one with the most traffic. It is 0 after a deletion. */
   readonly revision: number;
@@ -63,6 +67,9 @@ export interface LatestChoice {
    * values.
    */
   readonly values?: readonly ValueName[];
-  /** The command's routes have not served yet, or its canary is running. */
+  /**
+   * The command's choice of traffic may still fail: its revisions have not served yet, or are getting traffic
+   * in steps.
+   */
   readonly isTentative?: true;
 }

@@ -27,8 +27,8 @@ export interface ReachedQuota {
 }
 
 /**
- * The use that follows from the replicated state: functions, and the sandboxes of their minimums and
- * processes.
+ * The use that follows from the replicated state: the functions, and the sandboxes that their `min` and their
+ * background processes keep running.
  */
 export type Reserved = Record<SandboxResource | 'functions', number>;
 
@@ -69,7 +69,9 @@ export function limitsIn(fields: { readonly [Resource in QuotaResource]?: number
   );
 }
 
-/** Whether a token with this prefix reaches any function that the quota can apply to. */
+/**
+ * Whether an API token that is limited to `tokenPrefix` may manage any function that the quota can apply to.
+ */
 export const concerns = ({ prefix }: Pick<Quota, 'prefix'>, tokenPrefix: string): boolean =>
   reaches({ prefix: tokenPrefix }, prefix) || reaches({ prefix }, tokenPrefix);
 

@@ -34,9 +34,9 @@ export function hasRole({ role }: Pick<ApiToken, 'role'>, needed: Role): boolean
 }
 
 /**
- * Whether a name belongs to a prefix. Tokens, quotas and entries of `callers` all use this rule. `shop--pr-1`
- * is a preview or a tag of `shop` (address.ts), so the prefix `shop-`, which ends inside that separator, does
- * not reach it.
+ * Whether a name belongs to a prefix. Tokens, quotas and entries of the setting `callers` all use this rule.
+ * It has one exception. `shop--pr-1` names a copy or a revision of the function `shop` (address.ts), so it
+ * does not belong to the prefix `shop-`, which ends inside that separator.
  */
 export function reaches({ prefix }: Pick<ApiToken, 'prefix'>, name: string): boolean {
   if (!name.startsWith(prefix)) return false;
@@ -46,6 +46,7 @@ export function reaches({ prefix }: Pick<ApiToken, 'prefix'>, name: string): boo
 
 export type PrefixRule = typeof reaches;
 
+/** The rule of earlier versions, which lacks that exception. */
 const beginsWith: PrefixRule = ({ prefix }, name) => name.startsWith(prefix);
 
 /**

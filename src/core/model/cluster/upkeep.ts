@@ -13,6 +13,7 @@ export interface Receiver {
   readonly url: Encrypted;
   /** The scheme, host and port of the URL, which may be shown. */
   readonly origin: string;
+  /** The format of its messages. A `heartbeat` receiver gets no alerts, but only a call at intervals. */
   readonly format: AlertFormat | 'heartbeat';
   /** How long a problem must last before it is sent. For a heartbeat, it is the time between two calls. */
   readonly afterMs: number;
@@ -30,7 +31,7 @@ export interface Finding {
   readonly hint: string;
   /** The time that a new leader may need to find the problem again. */
   readonly relearnMs: number;
-  /** Planned work causes the problem for up to this long, so it is not sent earlier. */
+  /** Planned work can cause the problem for up to this long, so no alert is sent before then. */
   readonly patienceMs?: number;
   /**
    * The problem comes and goes, as in a crash loop. An absence that is shorter than this does not interrupt
@@ -54,7 +55,7 @@ export interface Alert extends Finding {
   readonly sentMs: number;
   /** How often the problem has returned or become worse. Each time doubles the wait for its next message. */
   readonly repeats: number;
-  /** The alert became critical after it was due as a warning. */
+  /** The alert became critical after it had fired as a warning. */
   readonly wasWarning?: true;
 }
 
@@ -70,7 +71,7 @@ export interface Ledger {
   readonly alerts: readonly Alert[];
   /** The alerts that have ended lately, oldest first. */
   readonly ended: readonly { readonly key: string; readonly atMs: number; readonly repeats: number }[];
-  /** When the budget of messages is full again. */
+  /** Messages to a receiver have a budget that refills over time. This is when it is full again. */
   readonly refilledMs: number;
   readonly failure?: Failure | undefined;
 }
@@ -91,12 +92,16 @@ export interface BackupSchedule extends BucketPlace {
   readonly cron: string;
   /** The time zone of `cron`, by default UTC. */
   readonly timeZone?: string;
+  /** How many backups to keep. */
   readonly keep: number;
   /** Whether the schedule came from a backup, and does not run until it is resumed. */
   readonly isPaused: boolean;
 }
 
-/** The progress of scheduled backups. No backup contains it, so a restored cluster is another owner. */
+/**
+ * The progress of scheduled backups. No backup contains it, so a restored cluster gets another `owner`, and
+ * deletes none of the original's backups.
+ */
 export interface BackupProgress {
   /** A random id in the names of this cluster's objects. It is empty before the first upload. */
   readonly owner: string;

@@ -39,6 +39,7 @@ export interface RateLimit {
   /** The number of requests in one window, which is also the largest burst. */
   readonly requests: number;
   readonly windowMs: number;
+  /** Whether the limit is for the whole function, for each caller's key, or for each client address. */
   readonly per: (typeof RATE_SCOPES)[number];
 }
 
@@ -52,9 +53,9 @@ export interface AccessSettings {
    */
   readonly callers?: readonly string[];
   /**
-   * Unless it is `public`, the address of a revision without traffic or a tag is hidden like an internal
-   * function. `access` applies as well. A stored `internal` also concerns Lambda projects
-   * (protected-routes.ts).
+   * Unless this is `public`, a revision with neither traffic nor a tag (a name) is hidden from the public,
+   * like an internal function. `access` applies as well. An explicitly stored `internal` also concerns Lambda
+   * projects (protected-routes.ts).
    */
   readonly oldRevisions?: 'public' | 'internal';
   readonly cors?: CorsRule;
@@ -73,7 +74,7 @@ export function functionOf(caller: CallerIdentity | undefined): FunctionName | u
   return caller?.startsWith(FUNCTION) === true ? (caller.slice(FUNCTION.length) as FunctionName) : undefined;
 }
 
-/** The part of a key that data planes receive. */
+/** A key with which a caller reaches a function that has `access: key`, as data planes receive it. */
 export interface RoutedKey {
   readonly uid: FunctionUid;
   readonly name: string;

@@ -29,6 +29,7 @@ export function splitAddress(address: FunctionName): RevisionAddress | undefined
 export const joinAddress = (name: FunctionName, which: string | number): string =>
   `${name}${SEPARATOR}${which}`;
 
+/** Returns the revision with this tag or number, or undefined if there is none. */
 export function revisionAt(
   { tags, revisions }: Pick<RoutedFunction, 'tags' | 'revisions'>,
   which: string,
@@ -50,8 +51,8 @@ export function revisionOf({ revisions }: Pick<RoutedFunction, 'revisions'>, id:
 }
 
 /**
- * A tag must not be a number (revisions are addressed by number) and must not contain the separator
- * (splitAddress splits at the last one).
+ * Whether the text may be a tag. A tag must not be a number, because revisions are also addressed by number.
+ * It must not contain the separator, because `splitAddress` splits at the last one.
  */
 export const isTag = (text: string): boolean =>
   isLabel(text) && !/^\d+$/.test(text) && !text.includes(SEPARATOR);

@@ -44,6 +44,7 @@ export function runningCanary(record: { readonly canary?: Canary } | undefined):
 
 export const stepPercent = ({ steps, step }: Canary): number => steps[step] ?? 100;
 
+/** Returns the canary after a verdict: rolled back, at its next step, or completed after the last one. */
 export function afterVerdict(canary: Canary, { hasPassed, reason }: CanaryVerdict): Canary {
   if (!hasPassed) return { ...canary, reason, state: 'rolled-back' };
   const step = canary.step + 1;

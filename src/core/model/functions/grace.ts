@@ -11,7 +11,7 @@ export const SHORT_GRACE_MS = 30_000;
  */
 export const LONG_GRACE_MS = 900_000;
 
-/** The keys that the default depends on, as a function document has them. */
+/** The keys that the default depends on, as users write them. */
 export interface GraceKeys {
   readonly preview?: unknown;
   readonly keepPausedMs?: number | undefined;
@@ -19,8 +19,9 @@ export interface GraceKeys {
 }
 
 /**
- * Returns the default. It is short for previews, which are rarely called, and for a function that pauses or
- * has a short stable window, which is meant to scale down soon.
+ * Returns the default. It is short for previews, which are temporary copies of functions and rarely called.
+ * It is also short for a function that is meant to scale down soon: one that pauses its idle sandboxes, or
+ * whose autoscaler averages the load over a short time (`stableWindowMs`).
  */
 export function defaultGraceMs(keys: GraceKeys): number {
   const { preview, keepPausedMs = 0, stableWindowMs = DEFAULT_STABLE_WINDOW_MS } = keys;

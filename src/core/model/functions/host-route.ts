@@ -18,6 +18,7 @@ export interface SplitRoute {
   readonly host: string;
   /** The path prefix. An empty one matches all paths. */
   readonly path: string;
+  /** Whether the path prefix is removed before the request reaches the function. */
   readonly stripPrefix: boolean;
   /** Whether the route's requests are queued as asynchronous calls. */
   readonly isAsync: boolean;
@@ -38,8 +39,8 @@ export function splitRoute(route: HostRoute): SplitRoute {
 }
 
 /**
- * Returns the wildcard that covers a host, or undefined if the host has one label. That of a wildcard is
- * itself.
+ * Returns the wildcard that covers a host, such as `*.example.com` for `a.example.com`. A wildcard is
+ * returned as it is, and a host with one label gives undefined.
  */
 export function wildcardOf(host: string): string | undefined {
   const dot = host.indexOf('.');

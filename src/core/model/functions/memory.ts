@@ -24,6 +24,9 @@ const LIMIT_OVER_MEMORY = 1.25;
 export interface MemoryKeys {
   readonly resources: ResourceSpec;
   readonly memoryLimitMiB?: number | undefined;
+  /**
+   * The list of the keys that the user has set, which shows whether `memory` is only a default (set-keys.ts).
+   */
   readonly setKeys?: string | undefined;
 }
 

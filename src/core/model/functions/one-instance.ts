@@ -3,6 +3,10 @@
  * program that rewrites its files would lose the writes of a second one
  * (docs/internals/adr/0078-stop-first.md).
  *
+ * A volume is a directory of the host that a function mounts. With `stopFirst`, a sandbox stops before the
+ * next one starts. `setKeys` lists the keys of a revision that the user has set, and a document is a
+ * function's specification as users read and write it.
+ *
  * The leader derives `stopFirst` and `max: 1` at each deployment, and stores them in the revision, so every
  * process enforces them as it does the user's keys. It marks them in `setKeys` as `!stopFirst` and `!max`.
  * Documents omit marked keys, so no client sends them back as the user's.
@@ -17,6 +21,7 @@ type Numbered = Pick<Revision, 'number' | 'spec'>;
 
 const listOf = ({ sandbox }: FunctionSpec): readonly string[] => sandbox.setKeys?.match(/\S+/g) ?? [];
 
+/** Whether the revision's `stopFirst` comes from the leader, and not from the user. */
 export const isDerived = (spec: FunctionSpec): boolean => listOf(spec).includes(DERIVED.stopFirst);
 
 /** Returns the volumes for which a specification, as its user declared it, runs as one instance. */
@@ -36,6 +41,7 @@ export function oneInstanceNotice(spec: FunctionSpec): string | undefined {
     : `it writes to volume ${volumes}, so it runs one sandbox, which stops before the next one starts; if several may write at once, set stopFirst: false (--set stopFirst=false)`;
 }
 
+/** Adds `stopFirst` and `max: 1` with their marks, if the specification must run as one instance. */
 export function withDerivedKeys(spec: FunctionSpec): FunctionSpec {
   if (unsharedVolumes(spec).length === 0) return spec;
   const derived = spec.scaling.max === 1 ? [DERIVED.stopFirst] : [DERIVED.stopFirst, DERIVED.max];
@@ -60,8 +66,9 @@ export function asDeclared(spec: FunctionSpec): FunctionSpec {
 }
 
 /**
- * Whether `stopFirst` keeps sandboxes of these revisions from running together. A derived key yields to a
- * later revision without the key, whose user has allowed several sandboxes, as for a canary.
+ * Whether `stopFirst` keeps sandboxes of these revisions from running together. A derived `stopFirst` does
+ * not count against a later revision without the key. The user has then allowed several sandboxes, for
+ * example to shift the traffic in steps.
  */
 export function excludeEachOther(one: Numbered, other: Numbered): boolean {
   const excludes = ({ number, spec }: Numbered, rival: Numbered): boolean =>

@@ -1,12 +1,12 @@
 /**
- * The rules for the lines of a Procfile, which are a revision's background processes and its release command.
- * A line to which the user has given no count may be a one-off command. It is finished after an early exit
- * with status 0, and the function's record lists it so that it is not started again (tasks/processes.ts in
- * the leader).
+ * The rules for the lines of a Procfile. They are a revision's background processes, and its release command,
+ * which runs before a deployment. A line for which the user has not set a number of processes (a count) may
+ * be a one-off command. It is finished after an early exit with status 0, and the function's record lists it
+ * so that it is not started again (tasks/processes.ts in the leader).
  *
  * The leader reads two facts from the revision key `packaging`: which lines run in bash, and which have no
- * count. They are in that key because every release with processes stores it, and because a revision without
- * them must run as it did.
+ * count. They are in that key because every release of baton with background processes stores it, and because
+ * a revision without these facts must run as it did before.
  */
 import type { ProcfileFacts } from '../../../lib/formats.ts';
 import { hashLane } from '../../../lib/lanes.ts';
@@ -21,6 +21,7 @@ export function argvOf(scaling: ScalingSpec, name: string, line: string): readon
   return inShell(isListed(scaling, 'inBash', name) ? preferringBash(line) : line);
 }
 
+/** Whether the user has given the process no count, so that it may be a one-off command. */
 export function isUncounted(scaling: ScalingSpec, name: string): boolean {
   return scaling.processes?.[name]?.count === 1 && isListed(scaling, 'uncounted', name);
 }
@@ -43,8 +44,8 @@ export function withFinished({ finished = [], ...record }: FunctionRecord, key: 
 }
 
 /**
- * Returns the lines that are still finished after a revision takes all traffic. One that the revision removes
- * or scales up begins anew.
+ * Returns the lines that are still finished after a revision takes all traffic. A line is no longer finished
+ * if that revision lacks it, or gives it a count above zero.
  */
 export function stillFinished(finished: readonly number[], scaling: ScalingSpec): readonly number[] {
   return finished.filter((key) =>

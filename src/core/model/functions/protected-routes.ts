@@ -3,6 +3,10 @@
  * gateways may do so only while the project's function is internal, because at an open address they may be
  * passing on a visitor's request.
  *
+ * A Lambda project is an AWS Lambda application that runs as a baton function. Its gateways are the functions
+ * that pass public requests on to it. An internal function accepts no calls from the public. Data
+ * planes name a calling function in a request header.
+ *
  * A revision's adapter, the code that runs Lambda handlers, checks the routes. But the adapter is immutable,
  * and `access` is a setting of the function that can change. So routed-function.ts derives two fields for
  * each revision, and data planes apply them to each request's headers (data-plane/access/protected-routes.ts;

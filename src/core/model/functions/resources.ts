@@ -15,7 +15,8 @@ export interface Label {
 }
 
 /**
- * The sandboxes of a function that sets no `cpu` share this weight on each worker (worker/cpu-weights.ts).
+ * The default CPU weight. All sandboxes on one worker of a function that sets no `cpu` share it
+ * (worker/cpu-weights.ts).
  */
 export const DEFAULT_CPU_MILLIS = 50;
 

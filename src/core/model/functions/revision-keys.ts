@@ -4,6 +4,10 @@
  * a replica runs the last release. A new sandbox key keeps the function off such workers, and a new routing
  * key is refused while such a data plane is live.
  *
+ * The last release is the one before this one, and a capability names a feature that it lacks. A document is
+ * a specification as users write it, and a short form is a key of it that takes a unit, such as `timeout:
+ * 30s` for `timeoutMs`.
+ *
  * To add a key (`git grep -l scratchMiB` shows an example):
  *
  * 1. Add an `optional` or `repeated` field to its part in proto/baton/v1/common.proto, and to
@@ -63,8 +67,8 @@ type Encoding<Value> = [Value] extends [readonly unknown[]]
       : unknown;
 
 /**
- * Exactly the keys of the first release are required: a later key that had a default would change the hashes
- * of stored functions.
+ * The table's rows for one part. Only the keys of the first release are required, because a later key with a
+ * default would change the hashes of stored functions.
  */
 type Rows<Part> = {
   readonly [Name in keyof Required<Part>]: Key<NonNullable<Part[Name]>> &

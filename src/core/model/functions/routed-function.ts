@@ -53,8 +53,9 @@ export function routedFunction({
 }
 
 /**
- * Removes a derived `stopFirst` that has yielded to a later revision (one-instance.ts). A data plane must not
- * get that key, because it refuses calls to tags beside a revision that has it.
+ * With `stopFirst`, a revision's sandbox never runs beside another. If the leader added that key itself, it
+ * no longer applies beside a later revision without it (one-instance.ts), and is removed here. A data plane
+ * must not get the key then, because it would refuse calls to the function's other, tagged revisions.
  */
 function besideLater(revision: Revision, inUse: readonly Revision[], routes: readonly Route[]): Revision {
   const hasYielded =
@@ -81,12 +82,17 @@ function routedRevision(
   };
 }
 
+/**
+ * Whether the function probably keeps its callers' state in memory: it has one sandbox, or ties callers to
+ * theirs.
+ */
 const keepsStateInMemory = ({ routing, scaling }: FunctionSpec): boolean =>
   scaling.max === 1 || keepsCallers(routing);
 
 /**
- * Returns {@link RoutedRevision.startWaitMs}, unless the user has set `queueTimeoutMs`. Without
- * `startTimeoutMs` it is the time for which a program may load behind its open port.
+ * Returns the most that a slow cold start adds to a request's time in the queue, or undefined if the user has
+ * set `queueTimeoutMs`. That is `startTimeoutMs`, or else the time for which a program may load behind its
+ * open port.
  */
 export function startWaitOf(spec: FunctionSpec): number | undefined {
   if (isSet(spec, 'queueTimeoutMs')) return undefined;

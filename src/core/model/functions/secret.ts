@@ -12,7 +12,10 @@ import type { FunctionSpec } from '../function.ts';
 /** A key that encrypts the values of secrets. It is itself stored only in encrypted form. */
 export interface DataKey {
   readonly id: string;
-  /** The id of the key in the key file that encrypts it. */
+  /**
+   * The id of the key that encrypts this one. That key is in a file of the replicas, and not in the
+   * replicated state.
+   */
   readonly wrappedBy: string;
   /** The encrypted key, in base64. */
   readonly wrapped: string;
@@ -61,8 +64,8 @@ export const findSecret = (secrets: readonly Secret[], key: string): Secret | un
   secrets.find((secret) => secret.key === key);
 
 /**
- * Returns the secrets after an edit. One that is not staged also replaces a staged value of the same key. A
- * secret that is set to a stored ciphertext keeps its version.
+ * Returns the secrets after an edit. An edit that is not staged also replaces a staged value of the same key.
+ * A secret that is set to a ciphertext which it already has keeps its version.
  */
 export function edited(current: FunctionSecrets, { stage, set, remove }: SecretsEdit): FunctionSecrets {
   const versioned = set.map((secret): Secret => {
@@ -94,6 +97,7 @@ export function differingKeys(before: readonly Secret[], after: readonly Secret[
     .sort();
 }
 
+/** This many characters at the start of a ciphertext are its nonce. */
 const NONCE_CHARS = 16;
 
 /**

@@ -73,7 +73,10 @@ export const ADAPTIVE_KEYS: readonly FilledKey[] = [
   'scaleToZeroGraceMs',
 ];
 
-/** A revision's specification. A worker has only its own part, and asks only about that. */
+/**
+ * A revision's specification. Two parts are optional, because a worker has only `sandbox`, and asks only
+ * about its keys.
+ */
 interface Parts {
   readonly sandbox: Pick<SandboxSpec, 'resources' | 'setKeys' | 'keepPausedMs'>;
   readonly routing?: RoutingSpec;
@@ -128,8 +131,8 @@ export function presentKeys(document: Document): readonly FilledKey[] {
 }
 
 /**
- * Guesses whether a document was read from a cluster, because it has three quarters of the filled keys. Their
- * presence then does not show a choice.
+ * Guesses whether a document was read from a cluster and not written by hand, because it has three quarters
+ * of the filled keys. Their presence then does not show that the user chose them.
  */
 export function isReadBack(present: readonly FilledKey[]): boolean {
   return present.length >= Math.floor(FILLED_KEYS.length * 0.75);

@@ -4,6 +4,10 @@
  * fast path, previews, Lambda projects, the dashboard and the tests' samples follow from that row. A value is
  * JSON, so it needs no proto field and no codec.
  *
+ * The gate is the code in a data plane that checks requests against these settings. A preview is a temporary
+ * copy of a function. The last release is the one before this one, and a capability names a feature that it
+ * lacks.
+ *
  * To add a setting, edit these files. The compiler or a test fails until each step is done.
  *
  *   1. This file: add an optional property to `FunctionSettings`, and a row to `SETTINGS` with a new
@@ -41,8 +45,8 @@ export interface Preview {
 export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];
   /**
-   * Whether a stripped prefix is put back in responses. By default, that happens only where a redirect or a
-   * cookie would not work without it.
+   * Whether a path prefix that a route strips from requests is put back in responses. By default, that
+   * happens only where a redirect or a cookie would not work without it.
    */
   readonly restorePrefix?: boolean;
   /** Whether text responses are compressed, as they are by default. */
@@ -79,8 +83,8 @@ interface Setting<Name extends SettingName> {
   /** This value is the same as none, and is not stored. */
   readonly default?: FunctionSettings[Name];
   /**
-   * An alternative to `default`. Callers are treated as without the setting, but the value is stored, as
-   * earlier releases did.
+   * An alternative to `default`. Callers are treated the same with this value as without the setting. But the
+   * value is stored, because earlier releases stored it.
    */
   readonly storedDefault?: FunctionSettings[Name];
   /** Data planes do not receive the setting, so their version does not matter. */
@@ -264,8 +268,9 @@ interface Deployed {
 }
 
 /**
- * Returns the settings after a deployment. One that leaves traffic to other revisions does not describe the
- * whole function, and keeps all that it omits. So does one from a client that knows no settings.
+ * Returns the settings after a deployment. Usually an omitted setting returns to its default. But a
+ * deployment that leaves traffic to other revisions does not describe the whole function, so it keeps all
+ * settings that it omits. So does one from a client that knows no settings.
  */
 export function settingsAfter(
   current: FunctionSettings | undefined,

@@ -52,7 +52,8 @@ export function identityOf(trigger: Trigger): string {
 }
 
 /**
- * Returns the name of the trigger's position. It continues where it was as long as this text stays the same.
+ * Returns the name under which the trigger's position is stored. The trigger continues where it was as long
+ * as this name stays the same.
  */
 export const positionOf = (trigger: Trigger): string => trigger.position ?? identityOf(trigger);
 

@@ -19,7 +19,7 @@ export interface VolumeMount {
   /** The path is a link to the volume's file of the same name. */
   readonly isFile: boolean;
   readonly isReadOnly: boolean;
-  /** The sandbox's own files take the place of the volume. */
+  /** Whether no volume is mounted, and the sandbox writes to files of its own at that path. */
   readonly isTemporary: boolean;
   /** The id of the data that the volume must have. Without it, any will do. */
   readonly id: string | undefined;
@@ -64,6 +64,10 @@ export function flagOf({ name, path, isFile, isReadOnly, id }: VolumeMount): str
 
 export const asTemporary = (text: string): string => (mountOf(text).isTemporary ? text : `${text}:temporary`);
 
+/**
+ * Whether only an isolated sandbox can have the mount, because it is read-only or outside the function's
+ * directory.
+ */
 export const needsJail = ({ path, isReadOnly }: VolumeMount): boolean => isReadOnly || path.startsWith('/');
 
 /** Returns the volumes that a worker must offer for these mounts. */
@@ -116,6 +120,10 @@ export function allows({ allowed }: VolumeOffer, functionName: string): boolean 
   );
 }
 
+/**
+ * Returns the worker's offer that the function can use for this mount, if there is one. A mount without an id
+ * cannot use a name under which workers offer different data.
+ */
 export function usableOffer(
   offers: readonly VolumeOffer[] | undefined,
   { name, id }: VolumeMount,

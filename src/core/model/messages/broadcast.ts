@@ -3,6 +3,10 @@
  * endpoints and of functions (specs). A data plane that has missed a batch pulls a snapshot of the whole
  * table. endpoint-replica.ts and spec-replica.ts apply these messages. A `seq` numbers the endpoint batches
  * of one leader, and a `specIndex` is a position in the Raft log.
+ *
+ * A digest is a hash by which a data plane checks its copy. An owner is the one data plane that dispatches
+ * for a revision with a concurrency limit. A peer is a worker or data plane to which a data plane sends
+ * requests.
  */
 import type { FunctionUid, RevisionId, SandboxId } from '../../../lib/ids.ts';
 import type { KeyChange, RateUsage, RoutedKey } from '../functions/access.ts';
@@ -33,7 +37,8 @@ export interface Beacon {
   /** The digest of the confirmed entries as of `endpointSeq`. */
   readonly digest: TableDigest;
   /**
-   * Every data plane has stored the endpoint batches up to this one. It is absent if there is no such batch.
+   * Every data plane has written the endpoint batches up to this one to its table file. It is absent if there
+   * is no such batch.
    */
   readonly storedSeq?: number | undefined;
   readonly specIndex: number;
@@ -43,11 +48,14 @@ export interface Beacon {
   readonly keyDigest: number;
   /** How long a data plane counts as live after a report. */
   readonly leaseMs: number;
-  /** The public key that verifies vouchers (wire/voucher.ts). */
+  /** The public key that verifies vouchers, which are credentials signed by the cluster (wire/voucher.ts). */
   readonly voucherKey?: string | undefined;
   /** The digest of the certificates for callers. */
   readonly certificateDigest: number;
-  /** The listeners that data planes must try to connect to. It is absent if no check is due. */
+  /**
+   * The ports of workers and data planes that all data planes must try to connect to. It is absent if no
+   * check is due.
+   */
   readonly checks?: { readonly rows: readonly ConnectionCheck[] } | undefined;
   /** The peers of data planes from which the leader has no messages, if there are any. */
   readonly silent?: { readonly rows: readonly ConnectionCheck[] } | undefined;
@@ -60,15 +68,15 @@ export interface Beacon {
   /** The volumes that starts wait for, if any do. */
   readonly missingVolumes?: { readonly rows: readonly MissingVolume[] } | undefined;
   /**
-   * The revisions without a concurrency limit that compute, and whose callers leave, if there are any. Data
-   * planes may throttle their sandboxes.
+   * The revisions without a concurrency limit that are busy computing while their callers give up, if there
+   * are any. Data planes may send their sandboxes fewer requests at a time (throttle.ts).
    */
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
   /** The revisions whose requests wait for a slow cold start, if there are any. */
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
   /**
-   * The withdrawn sandboxes whose streams must end now, because callers wait for their room. UPGRADE(0.11):
-   * its leaders send none.
+   * The withdrawn sandboxes whose open responses and WebSockets must end now, because other callers wait for
+   * their resources. UPGRADE(0.11): leaders of that release send no such list.
    */
   readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
   /** Whether reconstruction has ended, so that snapshots are complete. */
@@ -98,7 +106,10 @@ export type EndpointChange =
 export interface EndpointBatch {
   readonly fence: Fence;
   readonly seq: number;
-  /** UPGRADE(0.11): its leaders may skip a number, and then name the seq of the batch before it. */
+  /**
+   * The `seq` of the batch before this one, if that is not `seq - 1`. UPGRADE(0.11): only leaders of that
+   * release skip numbers.
+   */
   readonly prevSeq?: number | undefined;
   readonly changes: readonly EndpointChange[];
 }

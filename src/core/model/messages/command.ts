@@ -44,10 +44,13 @@ export interface CreateSandbox extends SandboxIdentity {
   /** The reason why the leader could not decrypt the secrets. It replaces `sealedSecrets`. */
   readonly secretsError?: string | undefined;
   /**
-   * Other sandboxes wait for this one, so it may exceed the worker's capacity (leader/capacity/chains.ts).
+   * Other sandboxes wait for a response from this one, so it may exceed the worker's capacity
+   * (leader/capacity/chains.ts).
    */
   readonly isExtra?: true | undefined;
-  /** Only the load asks for this sandbox, so the worker may delay its start (start-queue.ts). */
+  /**
+   * Only the load, and no minimum, asks for this sandbox, so the worker may delay its start (start-queue.ts).
+   */
   readonly isOptional?: true | undefined;
   /**
    * This accompanies `isOptional` if callers give up in a long queue. The worker may then delay the start
@@ -82,15 +85,19 @@ export type WorkerCommand =
   | Prefetch
   /** The trial became the first sandbox of this revision. */
   | (SandboxIdentity & {
-      /** With the revision 0, it gives the output of a new function's release command to that function. */
+      /**
+       * With the revision 0, the sandbox has run the release command of a new function, and its output now
+       * belongs to that function.
+       */
       readonly kind: 'adopt';
       readonly sandbox: SandboxId;
       readonly owner: SandboxOwner | undefined;
     })
   /**
    * The sandbox accepts no new requests, finishes those in flight, then exits. It is killed after `graceMs`.
-   * With `pause`, an idle one is paused instead. A paused one is evicted. `withdrawSeq` is the endpoint batch
-   * that withdrew it, or 0 if its port must rest.
+   * With `pause`, an idle one is paused instead. One that is paused already is ended. `withdrawSeq` is the
+   * number of the broadcast that took its endpoint from the data planes. If it is 0, the sandbox's port must
+   * stay unused for a while.
    */
   | {
       readonly kind: 'drain';
@@ -102,8 +109,8 @@ export type WorkerCommand =
       readonly fault?: string;
     }
   /**
-   * Synchronous callers wait for this start, as with `isAwaited`. `callers` is their number for each sandbox
-   * that its revision has with it.
+   * Synchronous callers wait for this start, so it goes first, as with `isAwaited`. `callers` is their number
+   * per sandbox of the revision, counting this one.
    */
   | { readonly kind: 'hasten'; readonly sandbox: SandboxId; readonly callers?: number }
   | { readonly kind: 'kill'; readonly sandbox: SandboxId }

@@ -4,8 +4,9 @@
  */
 
 /**
- * `worker`, `peer`, `queue` and `issuer` are connections of a data plane, and `port` is one of its public
- * listeners. `jail-network` is the network of a worker's isolated sandboxes.
+ * The kinds of faults. `worker`, `peer`, `queue` and `issuer` are connections of a data plane: to a worker,
+ * to another data plane, to the queue of asynchronous calls, and to an issuer of JWTs. `port` is one of its
+ * public ports. `jail-network` is the network of a worker's isolated sandboxes.
  */
 export const FAULT_KINDS = [
   'disk-low',
@@ -24,7 +25,7 @@ export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
   /** The id of the other process, or the name of a function. It is empty if there is none. */
   readonly subject: string;
-  /** The directory, address or URL that was tried. For `jail-network`, it is the repair. */
+  /** The directory, address or URL that was tried. For `jail-network`, it is advice on the repair instead. */
   readonly place: string;
   readonly detail: string;
 }
@@ -58,9 +59,9 @@ export interface Condition {
 }
 
 /**
- * A listener that the leader asks all data planes to connect to. A worker's address is `tls:host:port`, or
- * without TLS `tcp:host:port` with a port of its sandboxes' range. That of a peer, another data plane, is
- * `tcp:host:port`.
+ * A port that the leader asks all data planes to connect to, as a test. A worker's address is
+ * `tls:host:port`, or without TLS `tcp:host:port` with a port of its sandboxes' range. That of a peer,
+ * another data plane, is `tcp:host:port`.
  */
 export interface ConnectionCheck {
   readonly kind: 'worker' | 'peer';

@@ -3,6 +3,10 @@
  * reports, a demand when requests are queued, and its endpoints to a new leader. It also asks for unknown
  * names and for snapshots. The sender is identified by the NATS subject, never by the body. A slot is room
  * for one request in a sandbox.
+ *
+ * A stream is a request that the revision's timeout no longer limits, usually because its response has begun.
+ * A withdrawn sandbox gets no new requests. A batch is a numbered broadcast of changes from the leader, and a
+ * snapshot is a whole table. An incarnation is one run of a process.
  */
 import type { FunctionName, FunctionUid, RevisionId, SandboxId, WorkerId } from '../../../lib/ids.ts';
 import type { RateUsage } from '../functions/access.ts';
@@ -95,18 +99,20 @@ export interface DataPlaneReport {
   readonly endpointSeq: number;
   /** The last batch of that fence that is in its table file, if any is. */
   readonly storedSeq?: number | undefined;
+  /** The position in the Raft log up to which it has applied the changes of functions. */
   readonly specIndex: number;
   readonly loads: readonly RevisionLoad[];
   /**
-   * The endpoints that are withdrawn, or have `isSurplus` or `isWanted`, and are still in use. Such an
-   * endpoint that is missing here is not in use, once its change was applied.
+   * The endpoints that are to stop and are still in use: those that are withdrawn, scaled down (`isSurplus`),
+   * or whose resources another function waits for (`isWanted`). Such an endpoint that is missing here is not
+   * in use, once the data plane has applied its change.
    */
   readonly withdrawing: readonly SandboxUse[];
   /** The other endpoints with long requests, as many as fit. It is absent if there are none. */
   readonly busy?: { readonly rows: readonly SandboxUse[] } | undefined;
   /**
-   * The endpoints that it has stopped using, because they refused a connection, failed a check, or kept
-   * failing while their siblings succeeded.
+   * The endpoints that it has stopped using, because they refused a connection, did not react to a test
+   * request, or kept failing while the revision's other sandboxes succeeded.
    */
   readonly refused: readonly SandboxId[];
   /** How many of `refused` kept failing. They come first. */
@@ -121,8 +127,8 @@ export interface DataPlaneReport {
   /** The revisions with a concurrency limit that this data plane owns. */
   readonly owned: readonly RevisionId[];
   /**
-   * The functions whose newest routes it does not follow yet. One of their revisions lacks endpoints, so the
-   * previous routes stay in use.
+   * The functions whose newest division of traffic it does not use yet. One of their revisions lacks
+   * endpoints, so the previous division stays in use.
    */
   readonly unfollowed: readonly FunctionUid[];
   /** The times of some revisions that had requests. Those of the others come in later reports. */
@@ -199,8 +205,8 @@ export interface Lookup {
 }
 
 /**
- * The leader replies after a ReadIndex, so the reply is current. Without `record` there is no such function,
- * and only this reply leads to a 404.
+ * The leader first confirms with a majority that it still leads (Raft's ReadIndex), so the reply is current.
+ * Without `record` there is no such function, and only this reply leads to a 404.
  */
 export interface LookupReply {
   readonly fence: Fence;

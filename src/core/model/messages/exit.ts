@@ -31,7 +31,7 @@ export interface DescribedExit {
   readonly exit: Exit;
 }
 
-/** An exit together with the leader's reaction, as its event has it. */
+/** An exit together with the leader's reaction, as the cluster's list of events records it. */
 export interface HandledExit extends Exit {
   /** The next start is delayed by this much. */
   readonly backoffMs: number;
@@ -56,6 +56,7 @@ export function processExit(status: number | undefined, signal?: string): Descri
 /** A worker's last status of a sandbox, or undefined if that was lost. */
 type Reported = { readonly reason: string; readonly exit?: Exit | undefined } | undefined;
 
+/** Returns the reported exit, or else the one that the text of the reason shows. */
 export const exitOf = (reported: Reported): Exit => reported?.exit ?? exitInReason(reported?.reason ?? '');
 
 /** UPGRADE(0.11): workers of that release report only the reason, so the exit is read from its text. */
@@ -73,8 +74,8 @@ export const isFullHost = (reported: Reported): boolean => exitOf(reported).caus
 export const isMemoryKill = ({ cause }: Exit): boolean => cause === 'memory' || cause === 'full-host';
 
 /**
- * Whether the exit counts as a crash. A Lambda handler's sandbox exits at each timeout, and SIGTERM is a
- * request to stop, so neither of those does.
+ * Whether the exit counts as a crash. Two exits do not: the one with `TIMEOUT_STATUS`, by which the sandbox
+ * of an AWS Lambda handler ends at each timeout, and SIGTERM, which is a request to stop.
  */
 export function isCrash(exit: Exit): boolean {
   if (exit.cause === 'status') return exit.status !== 0 && exit.status !== TIMEOUT_STATUS;

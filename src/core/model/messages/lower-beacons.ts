@@ -15,7 +15,8 @@ const LASTING = 30;
 
 export interface LowerBeacon {
   /**
-   * Whether to report the own fence to this leader, which can then skip that term. It cannot raise its epoch.
+   * Whether to report this process' fence to the leader, which can then move to a higher term. A leader
+   * cannot raise its epoch, so a higher epoch is not reported.
    */
   readonly report: boolean;
   /** Whether to log {@link LOWER_FENCE_MESSAGE}. */
@@ -38,6 +39,7 @@ export class LowerBeacons {
     return { report: lower.epoch === own.epoch && count % REPORT_EVERY === 0, log: count === LASTING };
   }
 
+  /** Call this for a beacon whose fence is accepted. */
   reset(): void {
     this.#count = 0;
   }

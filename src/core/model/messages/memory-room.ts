@@ -11,7 +11,8 @@ export interface MemoryRoom {
   /** The free memory beyond the reserve. It is negative if running sandboxes have grown into the reserve. */
   readonly freeMiB: number;
   /**
-   * The free memory including the reserve and swap space. Only a function's essential sandboxes may use it.
+   * The free memory including the reserve and swap space. It is a last resort, only for the sandboxes that a
+   * function cannot do without.
    */
   readonly lastMiB: number;
   /**

@@ -33,7 +33,7 @@ export interface ProcessInfo {
   readonly condition?: Condition | undefined;
   /** The facts about the machine, which only workers report. */
   readonly machine?: Machine | undefined;
-  /** The volumes of a worker that has any. */
+  /** The volumes of a worker that has any. Those are directories that functions can mount. */
   readonly volumes?: { readonly rows: readonly VolumeOffer[] } | undefined;
   /** The public ports of a data plane with the key `public`. */
   readonly publicPorts?: PublicPorts | undefined;
@@ -51,12 +51,12 @@ export interface ProcessFacts {
   /** Returns one line if the process is not ready because of an expired certificate. */
   expiryProblem(): string | undefined;
   readonly condition?: (() => Condition) | undefined;
-  /** Each change of this result goes into the next report. */
+  /** Returns whether the disk is slow. Each change of the result goes into the next report. */
   readonly isDiskSlow?: () => boolean;
   /** Returns undefined until the machine's interpreters are known. */
   readonly machine?: () => Machine | undefined;
   readonly publicPorts?: () => PublicPorts;
-  /** Each new list goes into the next report. */
+  /** Returns the worker's volumes. Each new list goes into the next report. */
   readonly volumes?: () => readonly VolumeOffer[];
 }
 
@@ -91,6 +91,7 @@ export class InfoSchedule {
     this.reset();
   }
 
+  /** Returns the report, with the info if that is due. */
   addTo<Report extends { readonly info?: ProcessInfo | undefined }>(report: Report, nowMs: number): Report {
     const isDiskSlow = this.#facts?.isDiskSlow?.() === true;
     const volumes = this.#facts?.volumes?.();

@@ -27,7 +27,9 @@ export interface LogQuery {
 /** Empty texts, empty lists and 0 do not filter. */
 export interface LogFilter {
   readonly callId: string;
-  /** With `callId`, lines that have no call id match if they lie within one of these windows. */
+  /**
+   * With `callId`, a line without a call id also matches if its sandbox wrote it within one of these periods.
+   */
   readonly windows: readonly LogWindow[];
   readonly sinceMs: number;
   readonly untilMs: number;
@@ -69,7 +71,10 @@ export interface LogRecord {
   readonly callId?: string | undefined;
 }
 
-/** The function whose sandbox wrote a line. The trial of a new function has the uid 0. */
+/**
+ * The function whose sandbox wrote a line. The uid is 0 for a sandbox that tests a new function before it
+ * exists.
+ */
 export interface LogOwner {
   readonly uid: FunctionUid;
   readonly name: string;
@@ -99,7 +104,7 @@ export interface LogReply {
   readonly lines: readonly LogRecord[];
   /** To continue, pass this as `after`, or as `before`. */
   readonly cursor: number;
-  /** The sum of the lines in `discarded`. */
+  /** The number of lines that `discarded` describes. */
   readonly dropped: number;
   readonly discarded: readonly DiscardedLines[];
   /** Whether the search is incomplete. A page may then have no lines. */

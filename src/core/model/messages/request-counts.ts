@@ -1,6 +1,7 @@
 /**
- * The counts of requests that data planes report to the leader. The leader uses them for metrics and for the
- * verdicts on canaries. A visitor is a browser that a cookie keeps on one revision (visitors.ts).
+ * The counts of requests that data planes report to the leader. The leader uses them for metrics, and to
+ * judge canaries, which are new revisions that get traffic in steps. A visitor is a browser that a cookie
+ * keeps on one revision (visitors.ts).
  */
 import type { RevisionId } from '../../../lib/ids.ts';
 import { limits } from '../../../lib/limits.ts';
@@ -79,8 +80,8 @@ export const errorRateOf = ({ requests, errors }: Outcomes): number =>
   requests === 0 ? 0 : errors / requests;
 
 /**
- * Whether too many requests fail or are abandoned. Some callers always leave, so only a majority of them
- * shows that a function does not respond.
+ * Whether too many requests fail or are abandoned. Some callers always leave, so abandoned requests show that
+ * a function does not respond only if they are the majority.
  */
 export function isFailing({ requests, errors, abandoned }: CallerOutcomes): boolean {
   if (100 * errors > limits.failingPercent * requests) return true;

@@ -22,6 +22,10 @@ export interface StartTimes {
 export interface ColdStart {
   /** The time from the request's arrival until the demand was sent. */
   readonly queue: number;
+  /**
+   * The stages `placement`, `command` and `start` come from {@link StartTimes}, where `command` is called
+   * `delivery`.
+   */
   readonly placement: number;
   readonly command: number;
   readonly start: number;

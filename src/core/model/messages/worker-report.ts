@@ -29,8 +29,8 @@ export interface MemoryUsage {
   /** The use of each revision's largest sandbox. */
   readonly largest: readonly number[];
   /**
-   * The lowest use of a ready sandbox of each revision, with its template, or 0 if none is ready. A start
-   * needs at least this.
+   * The lowest use of a ready sandbox of each revision, or 0 if none is ready. For a clone, it includes the
+   * template, the process from which it was forked. A start needs at least this.
    */
   readonly least: readonly number[];
 }
@@ -56,7 +56,7 @@ export interface WorkerReadings {
   readonly cpu?: CpuUsage | undefined;
   /** The memory that the host has left, if the worker can measure it. */
   readonly room?: MemoryRoom | undefined;
-  /** The number of starts that have left the worker's queue, if its driver has one. */
+  /** The number of starts that have left the worker's queue of starts, if it has one. */
   readonly begunStarts?: number | undefined;
 }
 
@@ -69,18 +69,20 @@ export interface WorkerHeartbeat extends WorkerReadings {
   /** The NATS server that the worker is connected to. */
   readonly natsServer: string;
   readonly capacity: WorkerCapacity;
+  /** Whether the worker is closed to new sandboxes. */
   readonly cordoned: boolean;
   /** Whether the worker is cordoned, and its sandboxes are to be moved to other workers. */
   readonly draining: boolean;
   /** The worker's process is about to exit, and waits for the notice `running-calls`. */
   readonly stopping?: true;
+  /** The name of the driver, the code that starts its sandboxes. */
   readonly driver: string;
   /**
    * A text for people on how sandboxes are isolated from the host, such as "none; programs use the host's
    * network".
    */
   readonly isolation: string;
-  /** Whether the worker can run images, and functions without egress. */
+  /** Whether the worker can run images, and functions that must not reach the outside network. */
   readonly isolates: boolean;
   /**
    * The host ports that its jails (isolated sandboxes) may reach, as `hostPortsText` writes them. It is
