@@ -54,7 +54,10 @@ export function pollIntervalMs(retryAfterMs = 0): number {
   return retryAfterMs > MAX_POLL_MS ? USUAL_POLL_MS : retryAfterMs;
 }
 
-/** Whether the wait is in force. One that began in the future was set by a wrong clock, and is ignored. */
+/**
+ * Whether the wait is in force. One that begins further in the future than clocks may differ was set by a
+ * wrong clock, and is ignored.
+ */
 export function isWaiting(backoff: Backoff | undefined, wallMs: number): backoff is Backoff {
   return (
     backoff !== undefined && wallMs < backoff.untilMs && wallMs > backoff.sinceMs - limits.hostClockSkewMs

@@ -1,8 +1,9 @@
 /**
  * Decides the ticks of one schedule, the times at which it calls its function (ADR 38). The leader's
  * schedule.ts carries out each step. The state is a cursor in the store of asynchronous calls, which leaders
- * replace by compare-and-set. A tick that is more than `limits.tickGraceMs` late counts as missed. The cursor
- * can move back, because a clock that was ahead must not silence the schedule.
+ * replace by compare-and-set. A tick that is more than `limits.tickGraceMs` late counts as missed (a new
+ * leader measures that from the beginning of its term). The cursor can move back, because a clock that was
+ * ahead must not silence the schedule.
  *
  * To enqueue a tick is to store its asynchronous call. A tick overlaps if the previous tick's call has not
  * ended, and is then skipped by default. The grace is `limits.tickGraceMs`.

@@ -96,7 +96,8 @@ export function parseFunctionDocument(document: unknown, where = ''): FunctionDe
       'document',
       'docs/reference/function-keys.md lists the keys, their ranges and defaults',
     );
-  // Protobuf does not distinguish an empty list from none, so empty lists become undefined here.
+  // Protobuf does not distinguish an empty list from none, so empty `args`, `processes` and `secrets` become
+  // undefined here. An empty `volumes` stays, because it unmounts all volumes.
   const { args, volumes, secrets = [] } = result.data;
   const parsed = {
     ...result.data,

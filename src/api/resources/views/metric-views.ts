@@ -65,7 +65,7 @@ export function functionMetrics(
 
 /**
  * Returns the histories that make up a function's requests: those of its revisions, and those of requests
- * that baton refused before it chose a revision.
+ * that baton refused with a server error or a rate limit before it chose a revision.
  */
 export const historiesOf = (all: readonly RevisionActivity[]): RequestHistory[] =>
   all.flatMap(({ history, refusals }) => [history ?? [], refusals ?? []].flat());

@@ -8,8 +8,8 @@ import type { Fence } from '../fence.ts';
 
 const REPORT_EVERY = 5;
 /**
- * This many beacons take three seconds from a new leader, and six later. That is long enough for the replicas
- * to elect a leader in a higher term.
+ * By default, this many beacons take three seconds during a leader's reconstruction, and six later. That is
+ * long enough for the replicas to elect a leader in a higher term.
  */
 const LASTING = 30;
 
