@@ -1,6 +1,6 @@
 /**
- * Loaded into a data plane (live-memory.ts). At SIGUSR2 it collects all garbage, and writes the bytes that
- * remain in use to a file.
+ * Loaded into a data plane or a replica (live-memory.ts). At SIGUSR2 it collects all garbage, and writes the
+ * bytes that remain in use to a file.
  */
 import { writeFileSync } from 'node:fs';
 

@@ -1,13 +1,18 @@
 /**
- * Measures the memory that data planes still use after a full collection. An idle process keeps its garbage
- * (docs/internals/adr/0066-roles-set-their-flags.md), and a leak can hide in it or in malloc's freed memory.
+ * Measures the memory that data planes and replicas still use after a full collection. An idle process keeps
+ * its garbage (docs/internals/adr/0066-roles-set-their-flags.md), and a leak can hide in it or in malloc's
+ * freed memory.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { MemberKind } from '../src/hosting/local/members.ts';
 import { textOf } from '../src/os/kernel-files.ts';
 import type { Testbed } from '../cluster/testbed/testbed.ts';
 
 const COLLECTION_TIMEOUT_MS = 10_000;
+
+/** Large bodies pass through these: through the leader as the outcomes for `onSuccess` and `onFailure`. */
+export const COLLECTED: readonly MemberKind[] = ['data-plane', 'replica'];
 
 const fileOf = (directory: string, id: string): string => join(directory, id, 'live-bytes');
 
@@ -18,10 +23,10 @@ export function collectorFlags(directory: string, id: string): string[] {
   return ['--expose-gc', `--import=${collector.href}`];
 }
 
-/** The stage's plan must have `hasCollectors`. @returns MiB of heap and buffers, by data plane */
+/** The stage's plan must have `hasCollectors`. @returns MiB of heap and buffers, by process */
 export async function liveMemory(stage: Testbed): Promise<ReadonlyMap<string, number>> {
   const memory = new Map<string, number>();
-  for (const id of stage.ids('data-plane')) {
+  for (const id of COLLECTED.flatMap((kind) => stage.ids(kind))) {
     const file = fileOf(stage.directory, id);
     rmSync(file, { force: true });
     process.kill(stage.runningPid(id), 'SIGUSR2');

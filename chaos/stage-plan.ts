@@ -16,7 +16,7 @@ export interface StagePlan extends TopologyOptions {
   readonly spareReplicas: number;
   /** Sandboxes reach a store, and the effects of requests are checked. It needs the `process` driver. */
   readonly hasStore?: true;
-  /** The data planes collect their garbage on request (live-memory.ts). */
+  /** The data planes and replicas collect their garbage on request (live-memory.ts). */
   readonly hasCollectors?: true;
   /** Lower limits for the queue. */
   readonly queue?: { readonly maxMiB: number; readonly maxBacklog: number };

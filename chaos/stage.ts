@@ -14,7 +14,7 @@ import type { Replica } from '../src/api/client/client.ts';
 import type { LocalCluster } from '../src/config/cluster.ts';
 import { BatonError, isBatonError } from '../src/lib/errors.ts';
 import { StoreServer } from './effects/store.ts';
-import { collectorFlags } from './live-memory.ts';
+import { COLLECTED, collectorFlags } from './live-memory.ts';
 import { Network } from './network/network.ts';
 import type { NatsTls } from './network/probes.ts';
 import { isStopped } from './proc.ts';
@@ -190,7 +190,7 @@ export class Stage extends Testbed {
     const line = { level: 'info', time: new Date().toISOString(), component: 'chaos', msg: LAUNCHED };
     appendFileSync(this.logPath(id), `\n${JSON.stringify(line)}\n`);
     const program = this.#programs.get(id) ?? batonProgram();
-    const flags = this.#hasCollectors && kind === 'data-plane' ? collectorFlags(this.directory, id) : [];
+    const flags = this.#hasCollectors && COLLECTED.includes(kind) ? collectorFlags(this.directory, id) : [];
     const args = command.args.map((argument) => (argument === batonProgram() ? program : argument));
     return { ...command, args: [...flags, ...args] };
   }

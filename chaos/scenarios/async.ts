@@ -9,7 +9,7 @@
  *   ends      every call that got a 202 has exactly one final state, and no attempt ran twice
  *   repeats   a call ran again only after a 5xx, or after a kill of its worker or of any data plane
  *   outcomes  each success and failure made exactly one call to `onSuccess` or `onFailure`
- *   memory    after a full collection, a data plane uses at most 16 MiB more than before the calls
+ *   memory    after a full collection, a data plane or a replica uses at most 16 MiB more than before
  *
  * The check `res` follows that collection. It ignores the memory of NATS and the workers' ports.
  */
@@ -108,7 +108,7 @@ async function playCalls(play: Play, clients: CallClients): Promise<ScenarioResu
 }
 
 function judgeMemory(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): Verdict {
-  const planes = Array.from(before, ([id, beforeMiB]) => {
+  const processes = Array.from(before, ([id, beforeMiB]) => {
     const afterMiB = after.get(id) ?? Number.POSITIVE_INFINITY;
     return {
       hasGrown: afterMiB > beforeMiB + SPARE_MIB,
@@ -116,8 +116,8 @@ function judgeMemory(before: ReadonlyMap<string, number>, after: ReadonlyMap<str
     };
   });
   return verdict(
-    planes.filter(({ hasGrown }) => hasGrown).map(({ text }) => text),
-    planes.map(({ text }) => text).join('; '),
+    processes.filter(({ hasGrown }) => hasGrown).map(({ text }) => text),
+    processes.map(({ text }) => text).join('; '),
   );
 }
 
