@@ -46,7 +46,9 @@ function placeholdersOf({ document, path, imported }: Layered): Document {
   // A gateway is the JavaScript function that routes the requests of a SAM template or serverless.yml.
   if (imported?.facts.isGateway === true || document['runtime'] === 'javascript')
     return { ...common, runtime: 'javascript', entry: 'index.mjs' };
-  // The build may still produce a handler, which may have an interpreter.
+  // Without a build, it is unknown whether the code is a program or a JavaScript handler, so it is checked as
+  // a program. The key `interpreter` is valid only for a handler. It is removed, so that the plan does not
+  // refuse a function that the deployment would accept.
   return { ...common, command: ['program'], interpreter: undefined };
 }
 

@@ -1,8 +1,10 @@
 /**
  * Checks the store of asynchronous calls every few seconds by writing a probe to it, for leader-calls.ts.
- * Reading is not enough. A stream whose disk was full still serves reads, and one that was put back from a
- * copy accepts writes under sequence numbers that the leader has already passed. Such a stream is rewound,
- * and the leader then rebuilds its index.
+ * The store is a NATS stream of numbered records, which the leader follows to keep an index of the calls.
+ *
+ * Reading would not reveal two faults. A stream whose disk was full still serves reads. And a stream that was
+ * restored from an older copy gives new records numbers that the leader has already passed. Such a stream is
+ * called rewound, and the leader then rebuilds its index.
  *
  *   QW1  A failure counts once two checks in a row have found it, because elections and restarts of NATS
  *        are shorter.
@@ -18,7 +20,10 @@ import type { Leadership } from '../leader/leadership.ts';
 import { StoreLeader } from './store-leader.ts';
 
 const CHECK_MS = 3_000;
-/** After a check that takes longer, the stream's leader is compared with its followers. */
+/**
+ * If a check takes longer than this, store-leader.ts examines the NATS servers, and moves the stream's
+ * leadership away from a sick one.
+ */
 const SLOW_CHECK_MS = 300;
 /**
  * The key of the probe's record. Its header has the time at which the stream last went back, for later

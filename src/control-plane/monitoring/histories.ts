@@ -1,7 +1,9 @@
 /**
  * Collects a function's history of requests from the data planes, which store it, for the API call
- * `getMetricsHistory`. The counts of a data plane that has left the cluster are lost. So this file also finds
- * those that the leader does not list, and the time up to which the history is incomplete.
+ * `getMetricsHistory`. The counts of a data plane that has left the cluster are lost, so the result has two
+ * signs of gaps. Data planes that the table of hosts expects, but the leader does not list, are included as
+ * not live. And `lostUntilMs` is the last time at which an unlisted data plane may have served, up to which
+ * the history is incomplete.
  */
 import type { Histories } from '../../api/server/backend.ts';
 import type { HistoryQuery } from '../../core/metrics/function-history.ts';
@@ -20,6 +22,8 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
     .filter((id) => !listed.has(id))
     .map((id) => ({ id, live: false }));
   const termStartMs = ports.clock.wall() - leader.reconstruction().ageMs;
+  // A row's `lostMs` is the time of the process's last message, or 0 if no leader has recorded its loss. An
+  // unlisted data plane with 0 counts as having served until this leader's term began.
   const lostUntilMs = raft.state.tables.processes
     .list()
     .filter(({ id, isDataPlane }) => isDataPlane && !listed.has(id))
@@ -30,8 +34,9 @@ export async function histories(term: Leadership, query: HistoryQuery): Promise<
 
 /**
  * Returns the last time at which a data plane that the leader does not list has served, according to the
- * events. They are the only source while the replicated table of processes has no rows yet. A data plane
- * counts as serving until the event of its departure, or until the first term in which it did not report.
+ * cluster's log of events. That log is the only source while the replicated table of processes has no rows
+ * yet. A data plane counts as serving from the event of its joining until that of its departure, or else
+ * until the first event of a later term.
  */
 function lastDepartureMs({ events, ports }: Leadership, listed: ReadonlySet<string>): number {
   const { rows } = events.list({ after: { term: 0, seq: 0 }, kinds: [], function: '', limit: undefined });

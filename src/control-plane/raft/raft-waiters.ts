@@ -8,6 +8,7 @@ import { BatonError } from '../../lib/errors.ts';
 import { overtaken } from './proposal-errors.ts';
 
 interface Proposal {
+  /** The name of the API token with which the client asked for the change. */
   readonly token: string;
   readonly term: number;
   readonly resolve: (outcome: MetadataOutcome) => void;
@@ -30,7 +31,7 @@ export class RaftWaiters {
 
   /**
    * Settles the proposal at the entry's index, which fails if the entry is of another term.
-   * @returns the name of the token that asked for the entry, if it was proposed here
+   * @returns the name of the API token with which a client asked for the entry, if this replica proposed it
    */
   applied(entry: LogEntry, outcome: MetadataOutcome | undefined): string | undefined {
     const proposal = this.#proposals.get(entry.index);

@@ -8,8 +8,9 @@
  *   EH1  A host is dead while neither its agent, nor its worker, nor one of its data planes reports.
  *   EH2  Only time in which one leader could have received their reports counts. A new term, a pause and a
  *        lost bus restart the count.
- *   EH3  So does the silence of all other hosts, if there are several, because the leader's own link may be
- *        down. A join proves that link.
+ *   EH3  If there are several other hosts and all are silent, the leader's own network link may be down. So
+ *        that restarts the count towards a host's expiry too. It does not delay the replacement of a host by
+ *        a machine that joins at its address, because the join shows that the link works.
  *   EH4  A host's row records that it has volumes, because a later leader gets no report from a dead worker.
  *        Such a host is not removed.
  */

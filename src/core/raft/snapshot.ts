@@ -41,8 +41,8 @@ export function onChunk(s: RaftState, from: ReplicaId, chunk: Chunk): void {
   followLeader(s, from, chunk.round, s.successor);
   const { index, lastTerm } = chunk;
   // The follower has this state already, or is writing it. In the second case the reply waits for the write
-  // (`RaftState.send`). The snapshot is not installed again, because entries after it were acknowledged, and
-  // must stay.
+  // (`RaftState.send`). The snapshot is not installed again, because the follower may have acknowledged
+  // entries after it, which must stay.
   if (index <= s.log.commit) return reply(s, from, chunk, chunk.total, true);
   if (s.log.termAt(index) === lastTerm && index <= s.log.durable) {
     s.log.commitTo(index);

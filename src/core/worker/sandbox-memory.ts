@@ -20,6 +20,10 @@ interface Sizes {
   count: number;
   sumMiB: number;
   largestMiB: number;
+  /**
+   * The lowest measurement of a ready sandbox, or infinity if there is none. It is reported as `least`: the
+   * memory that a start of the revision needs at least.
+   */
   leastMiB: number;
 }
 
@@ -94,7 +98,8 @@ export class SandboxMemory {
       sizes.largestMiB = Math.max(sizes.largestMiB, usedMiB);
       if (status.state === 'starting' || status.resumes !== undefined) continue;
       // A clone is forked from a template, a process that has loaded the function. The kernel charges their
-      // shared pages to the template. A first clone has to load the template too, so its size is added.
+      // shared pages to the template. `leastMiB` estimates the need of a start, which may have to load the
+      // template too. So the template's size is added to that of each clone before the minimum is taken.
       const templateMiB = (status.clonedFrom && this.#measured.get(status.clonedFrom)?.usedMiB) || 0;
       sizes.leastMiB = Math.min(sizes.leastMiB, leastMiB + templateMiB);
     }

@@ -1,8 +1,11 @@
 /**
  * Serves the paths that belong to the data plane itself: `/healthz`, `/readyz` and `/metrics`. reception.ts
- * calls it for the admin listener and for the listener for callers. `/readyz` takes two parameters for
- * stricter checks: `joined` requires that the data plane has reached a leader with its configuration, and
- * `connected` that it has contact with one now.
+ * calls it for requests to the admin port, which serves only these paths, and to the port for callers of
+ * functions.
+ *
+ * `/readyz` takes two query parameters for stricter checks. `?joined` requires that the data plane has
+ * reached a leader at some time with its present configuration. `?connected` requires that it has contact
+ * with a leader now.
  */
 import { LOWER_FENCE_MESSAGE } from '../../core/model/messages/lower-beacons.ts';
 import { expirySeries, type ProcessFacts } from '../../core/model/messages/process-info.ts';

@@ -82,8 +82,9 @@ export function netlifyConfig(directory: string): Readonly<Record<string, unknow
   try {
     return parseToml(text);
   } catch (error) {
-    // These words are signs of rules that protect files. If such a file were ignored, those files would
-    // become public.
+    // With these words, netlify.toml can hide files of a site: behind a forced redirect, a required role or a
+    // password. If an invalid netlify.toml with such a rule were ignored, the hidden files would become
+    // public.
     if (!['force', 'Role', 'Basic-Auth'].some((word) => text.includes(word))) return {};
     const place = error instanceof TomlError ? `, line ${error.line}` : '';
     throw invalidPath(`${file}${place}: not valid TOML`, 'correct it, since its rules may hide files');

@@ -5,9 +5,9 @@
  * each byte from the pieces and the cuts, so a tar that is misread here only shares fewer pieces. The format
  * is POSIX ustar, with pax headers.
  *
- * Layers of over 921 MiB are not split. If an image is built again without the builder's cache, only the new
- * times and the changed pieces are sent. It is still a new revision, for which workers unpack those layers
- * again.
+ * local-image.ts has layers split only if together they are below 90% of `limits.imageBytes`. If an image is
+ * built again without the builder's cache, its files get new times. Only the cuts and the changed pieces are
+ * then uploaded. The image is still a new revision, for which workers unpack those layers again.
  */
 import { createHash } from 'node:crypto';
 import { rename } from 'node:fs/promises';

@@ -29,11 +29,16 @@ function differ(a: Replica, b: Replica): boolean {
   return a.appliedIndex === b.appliedIndex && a.stateHash !== b.stateHash;
 }
 
-/** Returns the replicas that differ from a majority with one history. */
+/**
+ * Returns the replicas that are outvoted: a majority of the voters has another history than theirs, and no
+ * difference is known between one voter of that majority and the rest of it. The result is empty if no such
+ * majority is known.
+ */
 export function minorityOf(replicas: readonly Replica[]): Replica[] {
   const voters = replicas.filter(({ learner }) => !learner);
-  // Raft's leader does not reach a replica that has diverged from it, so each voter that it reaches shares
-  // its history. If the leader has found that `one` has diverged, that therefore holds for those voters too.
+  // A voter opposes `one` if their histories differ. That may also be known indirectly. The leader does not
+  // list a replica that has diverged from it as `reachable`, so the voters in that list share its history. If
+  // the leader has found that `one` has diverged, `one` therefore differs from those voters too.
   const opposes = (voter: Replica, one: Replica): boolean =>
     differ(voter, one) ||
     replicas.some(

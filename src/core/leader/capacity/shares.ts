@@ -12,12 +12,13 @@
  *   SH4  Beyond those, the giver keeps at least as many as the taker gets. So the giver cannot take them
  *        back, and the two do not take from each other for ever.
  *
- * A quota may be small, and stay full for good. So there the rules go further:
+ * A quota limits the resources of all functions whose names have a certain prefix. It may be small, and stay
+ * full for good. So within a quota the rules go further:
  *
- *   SH5  Load takes its share even if no request is queued, and a backlog takes an equal share of the
- *        sandboxes that no synchronous request needs.
- *   SH6  A minimum takes any sandbox above another minimum, because deployments are refused unless all
- *        minimums fit.
+ *   SH5  A revision takes its share for the requests in flight even if none is queued. One with a backlog of
+ *        asynchronous calls takes an equal share of the sandboxes that no synchronous request needs.
+ *   SH6  A revision below its minimum may take any sandbox that another has above its own minimum. That
+ *        suffices, because deployments are refused unless all minimums fit the quota.
  *   SH7  Revisions without any sandbox take turns with those that have one and no minimum, the longest wait
  *        first. So a quota can serve more functions than it has sandboxes.
  */

@@ -61,7 +61,11 @@ export class DataPlaneNode {
   readonly lastServed: ReadonlyMap<RevisionId, number> = new Map();
   /** Its open requests in each withdrawn, surplus or wanted sandbox. */
   readonly withdrawing: ReadonlyMap<SandboxId, number> = new Map();
-  /** The rows of those that its report says more about than this count. */
+  /**
+   * The report's full rows for those sandboxes of `withdrawing` whose stop is delayed: by an asynchronous
+   * call or a request without a response (`heldBy`), or by a request that will probably last long
+   * (`isLasting`).
+   */
   readonly holds: ReadonlyMap<SandboxId, SandboxUse> = new Map();
   /** Its open requests in each ready sandbox that has a long-running request. */
   readonly busy: ReadonlyMap<SandboxId, number> = new Map();

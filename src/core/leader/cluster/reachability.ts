@@ -38,8 +38,10 @@ const SMALL_FLEET = 500;
 const NONE: readonly DataPlaneId[] = [];
 
 /**
- * The address to test. A worker that has not reported to this leader, as when both were on a lost host, has
- * none on record. The address then comes from a data plane that got no response there.
+ * Returns the address at which data planes connect to the worker, or '' if there is none to test. Normally
+ * the worker reports it. But a worker may never have reported to this leader, for example if it was lost
+ * together with the previous leader's host. The address is then the one at which a data plane has reported
+ * that the worker does not respond.
  */
 function listenerOf({ state, heard, view, reachability }: WorkerNode): string {
   if (state === 'dead') return '';

@@ -9,8 +9,10 @@ export class StartFailures {
   /** The failures in a row. Those that come during one pause count as one. */
   readonly count: number = 0;
   /**
-   * Whether a start has timed out, or has failed twice in a row, since the last command for the revision.
-   * Undefined: this leader has seen neither such a failure nor a command.
+   * Whether the failures are taken to last: true once a start has timed out, or starts have failed twice in a
+   * row. It becomes false when a user's command may have removed the cause, for example by giving the
+   * revision more traffic or new secrets (`endBackoff`). It is undefined while this leader has seen neither,
+   * and `RevisionNode.hasFailed` then uses the function's replicated record.
    */
   readonly isLasting: boolean | undefined = undefined;
   /** When `count` last rose. */

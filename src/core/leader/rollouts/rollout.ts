@@ -9,6 +9,10 @@
  * scales that hold regardless of the load (phase.ts). The rollout is then open. `advanceRollouts` runs as
  * data planes report, and ends it by withdrawing the old sandboxes.
  *
+ * Routes are settled once the leader has recorded in the Raft log that they have served. `record.settled` has
+ * the last such routes. It is absent until the routes first change, and the present ones then count as
+ * settled.
+ *
  *   RO1  A revision that gains traffic begins with its share of the sandboxes that served. They are published
  *        together, because the first one alone would get all requests (handover.ts).
  *   RO2  A revision without traffic or a tag (a name for calling it directly) is withdrawn only when nothing

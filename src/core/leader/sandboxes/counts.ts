@@ -51,7 +51,11 @@ const NONE: readonly Placed[] = [];
 /** Returns the revision's sandboxes that must move (move-reasons.ts) and are still part of its scale. */
 export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[] {
   if (s.sandboxes.moving.size === 0) return NONE;
-  // A revision that is being replaced keeps its outdated sandboxes (rollouts/outdated.ts).
+  // A revision that is being replaced keeps its outdated sandboxes, those with old secrets or from before a
+  // `baton restart`, because the rollout withdraws them anyway (rollouts/outdated.ts). The exception is a
+  // rollout that cannot be expected to end (`isStalled`), in which this revision serves in place of one that
+  // has not started (`isStandIn`). Its sandboxes then do move if a restart, or a change of secrets while it
+  // stood in, has marked them (`isRestarted`).
   const isReplaced = s.rollouts.open.has(node.record.uid) && node.percent === 0;
   const stays = (placed: Placed): boolean =>
     movesFor(s, placed, 'outdated') &&

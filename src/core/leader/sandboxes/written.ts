@@ -21,8 +21,11 @@ const MAX_FUNCTIONS = 1_000;
 
 /**
  * Remembers the files of a sandbox that has ended. One-off commands, such as those of `baton run`, also write
- * dumps and assets that nobody expects to last, so only their databases count. A database that a release
- * command has changed does not: its deployment is refused, and the next one gets the same revision number.
+ * dumps and assets that nobody expects to last, so only their databases count.
+ *
+ * A release command runs as a part of a deployment. If it has changed a database, that deployment is refused,
+ * and the next one gets the same revision number. Such a database is not remembered, because it would be
+ * listed for that next revision.
  */
 export function noteDiscarded(s: LeaderState, { written, task, revision }: SandboxStatus): void {
   if (written === undefined) return;

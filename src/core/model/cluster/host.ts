@@ -11,10 +11,19 @@ import type { Cordon } from '../messages/command.ts';
 export type Sealed = string;
 
 /**
- * A joining host passes `queued` (replica hosts only) → `admitting` → `starting` (replica hosts only) →
- * `active`.
- * A removed one passes `draining` → `stopping` → `retiring` and `retired` (replica hosts only), and then has
- * no row.
+ * The steps of a host's join and removal (hosts/steps.ts). A replica host also runs a replica and a NATS
+ * server. A joining host passes these states:
+ * - `queued` (replica hosts only): it waits for its turn, because they join one at a time.
+ * - `admitting`: it waits until the other hosts accept its keys.
+ * - `starting` (replica hosts only): its replica starts, catches up and becomes a voter.
+ * - `active`: it has joined.
+ *
+ * A host that is being removed passes these, and is then a `RemovedHost`:
+ * - `draining`: its worker is emptied.
+ * - `stopping`: its data planes and its worker stop.
+ * - `retiring` (replica hosts only): the queue of asynchronous calls leaves its NATS server, and its replica
+ *   leaves the Raft group.
+ * - `retired` (replica hosts only): its replica and its NATS server stop.
  */
 export type HostState =
   'queued' | 'admitting' | 'starting' | 'active' | 'draining' | 'stopping' | 'retiring' | 'retired';
@@ -77,8 +86,8 @@ export interface Host {
 }
 
 /**
- * The part of a removed host's row that stays, for the progress of the removal and for the reason of a
- * refusal.
+ * The part of a removed host's row that stays. The leader uses it to report the progress of the removal. If
+ * the host's agent calls again, its secret is recognized, and the error states that the host was removed.
  */
 export type RemovedHost = Pick<
   Host,
@@ -114,7 +123,11 @@ export interface Authority {
 }
 
 export interface Authorities {
-  /** The progress of a replacement of the authority (hosts/authority.ts). */
+  /**
+   * The progress of a replacement of the authority (hosts/authority.ts), or `stable` if there is none. All
+   * hosts first trust both authorities (`trusting`), then get certificates of the new one (`issuing`), and
+   * then stop trusting the old one (`dropping`).
+   */
   readonly phase: 'stable' | 'trusting' | 'issuing' | 'dropping';
   /** The authority that signs the hosts' certificates. */
   readonly issuer: Authority;
@@ -131,7 +144,10 @@ export interface HostsCluster {
    * `InitHosts`, is a repetition.
    */
   readonly firstFingerprint: string;
-  /** The tokens, the passwords of NATS servers, and the keys for secrets. */
+  /**
+   * The cluster's own access tokens (not the join tokens), the passwords of NATS servers, and the keys that
+   * encrypt secrets.
+   */
   readonly credentials: Sealed;
   readonly certificateLifetimeMs: number;
   /**

@@ -168,6 +168,8 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
   const hasTypes = [...words].some((word) => /^ts-node\b/.test(word));
   const imports = code.flatMap((file) => (isPython(file) ? [] : referencesIn(file, true).imports));
   const inUse = new UsedPackages({ isBuilt, homes, tools, usedBy });
+  // The first argument has the directories of the used packages. The second has the names of the tools whose
+  // configuration files and plugins count as used too.
   inUse.addUsed(
     [
       ...[...code, ...data].flatMap(usedBy),
@@ -176,7 +178,8 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
     ],
     [
       ...[...words].map((word) => basename(word)),
-      // The pages of a framework import its parts, such as next/link, which read no configuration.
+      // Only the import of a whole package, such as `next`, counts here. That of a part, such as `next/link`
+      // in a page, does not make the framework read its configuration.
       ...imports.filter((name) => name === packageNameIn(name)),
     ],
   );
