@@ -21,13 +21,13 @@ app.post('/orders', express.urlencoded(), async (request, response) => {
   const { id } = rows[0];
   // The order is stored in any case, and the nightly job writes the invoices that are missing.
   await queue('/invoice', { order: id }).catch((error) => console.error(`order ${id}:`, error));
-  response.status(201).send(`order ${id}\n`);
+  return response.status(201).send(`order ${id}\n`);
 });
 
 app.get('/invoices', async (request, response) => {
   if (!isAdmin(request)) return response.sendStatus(401);
   const { rows } = await db.query('SELECT text FROM invoices ORDER BY order_id');
-  response.type('text').send(rows.map(({ text }) => `${text}\n`).join(''));
+  return response.type('text').send(rows.map(({ text }) => `${text}\n`).join(''));
 });
 
 /** baton stores the call, responds with 202, and then sends it to this path of jobs.js. */

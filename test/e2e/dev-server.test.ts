@@ -92,4 +92,5 @@ it('does not start below itself, whichever command of a function starts it', asy
   const command = [process.execPath, batonProgram(), 'dev', 'absent.js'];
   folder.write({ 'baton.yaml': `name: again\npath: web\ncommand: ${JSON.stringify(command)}` });
   await dev.printed(/starts baton dev again/);
+  expect(dev.errors).toContain('starts baton dev again');
 });

@@ -256,7 +256,7 @@ it('the deletion of a preview wins over its first build, and not over the next',
   await cluster.json('preview', 'delete', 'order-b');
 });
 
-it('it also wins without --if-exists, although it finds no preview', async () => {
+it('a deletion also wins without --if-exists, although it finds no preview', async () => {
   const finish = await building([server('order-unknown', '1')], '--preview', 'order-c');
   expect(await cluster.run('preview', 'delete', 'order-c')).toMatchObject({ code: 1 });
   expect(await finish()).toMatchObject(overtakenBy('its deletion'));

@@ -70,7 +70,7 @@ describe.runIf(POSTGRES_BIN !== undefined)('the life of the example project', { 
     return OBSERVATION.test(command) ? vi.waitFor(check, SETTLING) : check();
   }
 
-  async function follow(steps: readonly Step[] | undefined): Promise<void> {
+  async function assertSteps(steps: readonly Step[] | undefined): Promise<void> {
     assert.ok(steps, 'the page lacks this section');
     for (const step of steps) await take(step);
   }
@@ -135,12 +135,12 @@ describe.runIf(POSTGRES_BIN !== undefined)('the life of the example project', { 
     };
     await Promise.all([take(order), resume()]);
 
-    await follow(others);
+    await assertSteps(others);
     await dev.stop();
   });
 
   for (const heading of [...page.keys()].slice(1)) {
-    it(`follows the section "${heading}"`, () => follow(page.get(heading)));
+    it(`follows the section "${heading}"`, () => assertSteps(page.get(heading)));
 
     if (heading === 'Release with a canary')
       it('runs the steps of the workflow with the token of CI', async () => {
@@ -155,6 +155,6 @@ describe.runIf(POSTGRES_BIN !== undefined)('the life of the example project', { 
 
     if (heading === 'Maintenance')
       it('follows the example’s section for a server without a switch', () =>
-        follow(stepsByHeading(`${EXAMPLE}/README.md`).get('Maintenance without a switch')));
+        assertSteps(stepsByHeading(`${EXAMPLE}/README.md`).get('Maintenance without a switch')));
   }
 });

@@ -63,7 +63,7 @@ export function textsOf(outline: string): readonly string[] {
  */
 export function fewTextsOf(outlines: readonly string[], except = ''): readonly string[] {
   const longest = outlines.map((outline) =>
-    [...longestOf(textsOf(outline).filter((text) => text !== except))].slice(0, MAX_TEXT_CHARS),
+    Array.from(longestOf(textsOf(outline).filter((text) => text !== except))).slice(0, MAX_TEXT_CHARS),
   );
   const maxLength = Math.max(...longest.map(({ length }) => length));
   for (let length = maxLength; length > 0; length--)

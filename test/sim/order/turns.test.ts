@@ -1,6 +1,6 @@
 /** No command waits for the trial of an earlier one, whichever kind the two are. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { RequestOf, UnaryMethod } from '../../../src/api/methods/types.ts';
+import type { UnaryMethod } from '../../../src/api/methods/types.ts';
 import { writtenToWire } from '../../../src/api/resources/documents/document.ts';
 import { explain } from '../../../src/lib/errors.ts';
 import { CallCluster } from '../calls/cluster.ts';
@@ -29,9 +29,9 @@ class Cluster extends CallCluster {
   }
 
   /** @param isOrdered it comes from the command line, and not from the HTTP API */
-  async command<M extends UnaryMethod>(method: M, fields: object, isOrdered = true): Promise<string> {
+  async command(method: UnaryMethod, fields: object, isOrdered = true): Promise<string> {
     const order = isOrdered ? await this.api('beginCommand', { isDeployment: true }) : {};
-    const request = { name, requestId: `0-command${++this.#ids}`, ...order, ...fields } as RequestOf<M>;
+    const request = { name, requestId: `0-command${++this.#ids}`, ...order, ...fields };
     const service = this.world.leader()?.service ?? expect.fail('no leader');
     return service.call(method, request as never, false).then(() => 'done', explain);
   }
@@ -75,7 +75,8 @@ async function play(keys: object, script: (cluster: Cluster) => Promise<void>): 
     await script(cluster);
   });
   expect(cluster.world.violations).toEqual([]);
-  if ('stopFirst' in keys) expect(most()).toBe(1);
+  if (!('stopFirst' in keys)) return;
+  expect(most()).toBe(1);
 }
 
 afterEach(() => void vi.restoreAllMocks());

@@ -39,7 +39,7 @@ it('stays within its size, and keeps compressed bodies and the files in use', as
   const contents = new SiteContents(directory);
   const read = (hash: string): Promise<unknown> => piecesOf(contents, '/a', fileOf(hash, bytes));
   await contents.compressed('/a', fileOf('text', bytes), 'gzip');
-  const hashes = [...'abcdefghijkl'];
+  const hashes = Array.from('abcdefghijkl');
   for (const hash of hashes) await read(hash).then(() => read('a'));
   rmSync(join(directory, 'a'));
   const outcomes = await Promise.allSettled(hashes.map(read));

@@ -104,5 +104,6 @@ it.each<[string, number, AttemptOutcome, number]>([
   scheduler.record({ ...returned, seq: 4 });
   const assignedAt = (nowMs: number) => scheduler.takeOrders(nowMs).flatMap(([, { assigned }]) => assigned);
   expect(assignedAt(20)).toHaveLength(overtakers);
-  if (overtakers === 0) expect(assignedAt(returned.dueMs)).toEqual([{ id: returned.id, seq: 4 }]);
+  if (overtakers > 0) return;
+  expect(assignedAt(returned.dueMs)).toEqual([{ id: returned.id, seq: 4 }]);
 });

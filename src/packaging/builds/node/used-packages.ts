@@ -149,11 +149,13 @@ export class UsedPackages {
    */
   #fromManifest(home: string): readonly string[] {
     const manifest = manifestOf(home);
-    const texts = Object.entries(manifest)
-      .filter(([key]) => this.#configured.has(key) && !/ependencies$|^scripts$/.test(key))
-      .flatMap(([, value]) => JSON.stringify(value).split('"').map(packageNameIn));
+    const texts = new Set(
+      Object.entries(manifest)
+        .filter(([key]) => this.#configured.has(key) && !/ependencies$|^scripts$/.test(key))
+        .flatMap(([, value]) => JSON.stringify(value).split('"').map(packageNameIn)),
+    );
     return Object.keys(manifest.devDependencies ?? {}).flatMap((name) =>
-      texts.includes(name) ? (findPackage(name, home) ?? []) : [],
+      texts.has(name) ? (findPackage(name, home) ?? []) : [],
     );
   }
 }
