@@ -10,11 +10,11 @@ functions:
     release: node migrate.js
     ready: /healthz
     max: 4 # each sandbox opens up to five connections to the database
-    async: false # outsiders cannot queue requests
+    async: false # outsiders cannot queue requests; the server can still queue jobs
 
   - name: store-jobs
     path: jobs.js # a handler: baton bundles it with its imports
-    access: internal
+    access: internal # outsiders get 404; `baton invoke` and the schedule still reach it
     callers: [store-web]
     env: *env
     secrets: [DATABASE_URL]

@@ -1,4 +1,5 @@
 // Applies the new files of migrations/ in the order of their names, all in one transaction.
+// So number them with leading zeros. PostgreSQL refuses CREATE INDEX CONCURRENTLY in a transaction.
 import { readdirSync, readFileSync } from 'node:fs';
 import { db } from './db.js';
 
