@@ -76,11 +76,17 @@ export interface ControlPlaneConfig {
   readonly trialTimeoutMs: number;
   /** How long a commit may take before its caller gets an error that names the missing replicas. */
   readonly commitTimeoutMs: number;
-  /** How many of a function's last revisions are retained, besides those with traffic or a tag. */
+  /**
+   * How many of a function's last revisions are normally retained, besides those with traffic or a tag. It
+   * retains more while an old one still serves, and fewer if disk space is short.
+   */
   readonly keptRevisions: number;
   /** The least number of applied entries between two snapshots. */
   readonly snapshotEvery: number;
-  /** The most open asynchronous calls in the whole cluster. */
+  /**
+   * The number of open asynchronous calls in the whole cluster at which new ones are refused. The calls for
+   * `onSuccess` and `onFailure`, and one call of each schedule, are accepted beyond it.
+   */
   readonly maxBacklog: number;
 }
 
@@ -98,7 +104,10 @@ export interface ControlPlanePorts {
    * timeout loses its term.
    */
   readonly keepAlive?: KeepAlive | undefined;
-  /** The test of the disk. Without it, a leader with a sick disk or sick links does not hand over. */
+  /**
+   * The test of the disk. Without it, a leader does not examine its disk and links, and hands over for their
+   * faults only after it has failed to store or copy an artifact.
+   */
   readonly disk?: DiskProbe | undefined;
   readonly bus: Bus;
   /** The store of asynchronous calls. Without it, they are refused. */

@@ -18,8 +18,8 @@ import { refusal } from '../raft/refusals.ts';
 import type { RaftDriver } from '../raft/raft-driver.ts';
 
 /**
- * A call that its client repeats gets only one record, if the earlier one is this recent and among this many
- * latest records.
+ * A call that its client repeats gets only one record, if the earlier one is this recent, among this many
+ * latest records, and the last one about its object.
  */
 const REPEATS = { withinMs: 600_000, records: 200 } as const;
 

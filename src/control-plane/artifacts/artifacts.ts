@@ -252,7 +252,7 @@ export class Artifacts {
 
   /**
    * Fetches each of these artifacts that is missing, from any voter that has it. Those that no voter has are
-   * logged as lost.
+   * logged as lost, if a function names them.
    * @returns the artifacts that are still missing, and that a member may have
    */
   async holdAll(digests: Iterable<Digest>): Promise<readonly Digest[]> {
@@ -316,8 +316,8 @@ export class Artifacts {
 
   /**
    * Makes sure that a majority stores the artifact. The leader calls this before a registration that names it
-   * (AR1). No member is asked if a function names it already, or if its majority was counted recently in this
-   * term.
+   * (AR1). No member is asked if this replica has it and a function names it already, or if its majority was
+   * counted recently in this term.
    * @throws BatonError `not-found` when a majority does not have it, so that no upload of it was
    * acknowledged; `no-quorum` as {@link replicate}
    */

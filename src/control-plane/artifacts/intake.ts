@@ -1,9 +1,7 @@
 /**
  * Handles an upload on the replica that receives it. That replica, the source, stores the artifact, and then
  * has the leader copy it to a majority (upload.ts). Two sound replicas complete an upload, whatever is wrong
- * with the third:
- *
- * A disk is sick if it is slow or has failed.
+ * with the third. In the rules for that, a disk is sick if it is slow or has failed:
  *
  *   AI1  A fault of the receiving replica is an `io` error that names it, and the client then tries its
  *        next replica.

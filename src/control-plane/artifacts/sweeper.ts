@@ -95,7 +95,10 @@ export class ArtifactSweeper {
     return isCrowding(space, this.#namedBytes, ownBytes);
   }
 
-  /** Runs every few seconds, and sweeps if the disk is short. */
+  /**
+   * Runs every few seconds. On a short disk, it sweeps if there are retired artifacts, or a function has
+   * changed since the last sweep.
+   */
   async watch(): Promise<void> {
     if (!this.#view.isCurrent()) return void (this.#currentSinceMs = this.#ports.clock.now());
     this.#retention.checkUnnamed(this.#view.isNamed);

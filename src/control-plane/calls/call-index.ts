@@ -35,7 +35,7 @@ import { Settlement } from './settlement.ts';
 const ROLL_CALL_MS = 1_000;
 /**
  * The number of roll calls after the last open call has ended. They carry the final counts, and abort calls
- * that still run.
+ * that still run. While a quota limits the queue, roll calls do not end.
  */
 const LAST_ROUNDS = 3;
 const RETRY_MS = 250;

@@ -16,8 +16,8 @@ import { PURGE_STEP } from './retention.ts';
 const WHY = 'canceled with all calls of its function';
 const CANCEL_BATCH = 5_000;
 /**
- * The time limit for one batch of cancellations. A purge also waits this long for ended calls to be settled
- * (settlement.ts).
+ * The time limit for one batch of cancellations. A purge also waits up to this long for ended calls to be
+ * settled (settlement.ts).
  */
 const WAIT_MS = 3_000;
 const POLL_MS = 10;
@@ -26,7 +26,9 @@ export interface Clearing {
   readonly fn: FunctionRecord;
   readonly records: CallRecords;
   readonly clock: Clock;
-  /** Returns the leader's index of open calls, once it has every record that was written before. */
+  /**
+   * Returns the leader's index of open calls, after a short wait for the records that were written before.
+   */
   readonly current: () => Promise<CallIndex>;
 }
 

@@ -50,7 +50,10 @@ export interface OwnCall {
    * kind of trigger. Without a key, the call is always new.
    */
   readonly key: readonly string[] | undefined;
-  /** Called when the backlog is at a limit. If it returns true, the call is accepted all the same. */
+  /**
+   * Called when the backlog is at a limit, unless the store is full. If it returns true, the call is accepted
+   * all the same.
+   */
   readonly isReserved?: () => Promise<boolean>;
   readonly method: string;
   readonly target: string;
@@ -149,7 +152,8 @@ export class LeaderCalls implements LeaderService {
   }
 
   /**
-   * Returns the index, once it has every call that was accepted before.
+   * Returns the index, once it has every call that was accepted before. An index that has read the store once
+   * is returned after `CATCH_UP_MS` even if it lacks the last records.
    * @throws BatonError `unsupported`, `unavailable` or `not-leader`
    */
   async current(timeoutMs: number): Promise<CallIndex> {

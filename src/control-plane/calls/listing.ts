@@ -23,8 +23,8 @@ export interface Listed {
 }
 
 /**
- * Returns one page. The first begins with the open calls. The result's `before` selects the next page, and is
- * 0 on the last.
+ * Returns one page. The first begins with the oldest open calls, unless the query is for failed calls. The
+ * result's `before` selects the next page, and is 0 on the last.
  */
 export async function listCalls(listed: Listed, query: CallQuery): ReturnType<CallsBackend['list']> {
   const { limit, isFailed, before } = query;

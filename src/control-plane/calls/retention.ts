@@ -22,14 +22,20 @@ import { callFilter, decodeCallHead, isEndKey } from '../../wire/call-codec.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { inParallel } from '../../lib/pool.ts';
 
-/** The most that one purge removes. NATS takes no write during a purge, so a large one has several steps. */
+/**
+ * The size of one step of a purge. A step ends with the record that reaches either amount, so it may exceed
+ * `bytes`. NATS takes no write during a purge, so a large one has several steps.
+ */
 export const PURGE_STEP: Use = { calls: 10_000, bytes: 67_108_864 };
 /** A purge searches all blocks in its range. For this few records, single removals cost less. */
 export const FEW_RECORDS = 16;
 const SWEEP_MS = 100;
 const RETRY_MS = 1_000;
 const EVICTIONS_AT_ONCE = 4;
-/** A sweep adds events only for the functions that use the most, and for each at most this often. */
+/**
+ * A sweep adds events only for the functions that use the most. A function gets one at most this often for
+ * its results, and one for its dead letters.
+ */
 const EVENTS = { perSweep: 3, everyMs: 600_000 } as const;
 /**
  * The pace at which a new leader counts the ended calls. It begins after its index is complete, and is slow,

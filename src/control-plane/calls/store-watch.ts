@@ -1,6 +1,7 @@
 /**
  * Checks the store of asynchronous calls every few seconds by writing a probe to it, for leader-calls.ts.
  * The store is a NATS stream of numbered records, which the leader follows to keep an index of the calls.
+ * No probe is written until the cluster has queued its first call.
  *
  * Reading would not reveal two faults. A stream whose disk was full still serves reads. And a stream that was
  * restored from an older copy gives new records numbers that the leader has already passed. Such a stream is

@@ -56,9 +56,9 @@ export class CommandOrder {
   }
 
   /**
-   * Returns the order of a request. Call it when the request arrives, because a request without `begunAt`
-   * counts as begun at that moment, after all commands that are in the log. Such a request is never refused
-   * as overtaken.
+   * Returns the order of a request. Call it when the request arrives, because a request without `begunAt` or
+   * `startedAt` counts as begun at that moment, after all applied commands. A request without `begunAt` is
+   * never refused as overtaken.
    */
   of(kind: ChoiceKind, { begunAt, startedAt, author, stated = [] }: Placed, by: ApiToken): Order {
     const arrival = this.#replica.driver().state.appliedIndex + 1;
@@ -97,7 +97,8 @@ export class CommandOrder {
 
 /**
  * Returns the values that a deployment chooses even without changing them. There are none if a client without
- * a place in the order sends back a function's description that it has read from the cluster.
+ * a place in the order sets `ifGeneration`, or sends back a function's description that it has read from the
+ * cluster.
  */
 export function statedByDeployment(request: PutRequest): ValueName[] {
   const { begunAt, ifGeneration, written, percent, secrets, inheritedSettings = [] } = request;

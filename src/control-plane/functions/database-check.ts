@@ -6,7 +6,7 @@
  *
  * With `stopFirst`, a function has only one sandbox, so the trial stops the serving one. A refusal after the
  * trial would come too late for that sandbox's rows. So such a deployment is refused before the trial if the
- * serving sandbox has a database.
+ * serving sandbox has an unsaved database that the new revision does not mount.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';

@@ -55,8 +55,9 @@ export function demandWholeTraffic(record: FunctionRecord | undefined, request: 
 }
 
 /**
- * Refuses a deployment whose `stopFirst` is derived, if several sandboxes serve the function now. The user
- * has not asked for the limit of one sandbox, so it must not take away capacity that callers are using.
+ * Refuses a deployment whose `stopFirst` is derived, if several sandboxes serve the function now. Unless
+ * `max` is 1, the user has not asked for the limit of one sandbox, so it must not take away capacity that
+ * callers are using.
  * @throws BatonError `conflict`
  */
 export function demandOneServing(

@@ -10,8 +10,8 @@ import type { Host } from '../../core/model/cluster/host.ts';
 import type { Clock } from '../../ports/system.ts';
 
 /**
- * The least time between two configurations for one host is this, multiplied by the number of hosts. When
- * many hosts join at once, one reply then covers several joins.
+ * The time between two configurations for one host is at least this, multiplied by the number of hosts,
+ * unless the poll's time is up earlier. When many hosts join at once, one reply then covers several joins.
  */
 const PACE_MS_PER_HOST = 3;
 

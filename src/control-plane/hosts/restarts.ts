@@ -1,8 +1,8 @@
 /**
  * Prepares and ends the restart of a host, as for its upgrade. Before the restart, the leader drains the
- * host's worker (moves its sandboxes away), and gives up leadership if it runs there. Afterwards it restores
- * the worker's earlier cordon, the setting that keeps new sandboxes off a worker, and waits for the host's
- * processes.
+ * host's worker (moves its sandboxes away), unless the restart is forced or no other worker can take them. It
+ * gives up leadership if it runs there and another replica votes. Afterwards it restores the worker's earlier
+ * cordon, the setting that keeps new sandboxes off a worker, and waits for the host's processes.
  *
  * The host repeats its call (hosts.ts) until it is done. So both exported functions do what is possible now,
  * and return the condition that they wait for, or undefined when they are done.

@@ -86,8 +86,8 @@ function demandMembers({ parts }: HostsTerm, { hosts }: InitialHosts): void {
 }
 
 /**
- * Adds a key, once per request id. It returns when the live replica hosts have the key, or after a timeout.
- * The rotation then checks each replica's file.
+ * Adds a key, once per request id. It waits until the live replica hosts have the key, or for a timeout, and
+ * throws if this replica still lacks it. The rotation then checks each replica's file.
  */
 export async function addSecretsKey(term: HostsTerm, requestId: RequestId, by: ApiToken): Promise<void> {
   const { vault, parts } = term;

@@ -65,8 +65,8 @@ export class Cordons {
   }
 
   /**
-   * Passes the cordon to the leader. It retries until reconstruction has ended, because until then an unknown
-   * worker may exist and not have reported yet.
+   * Passes the cordon to the leader. It retries until reconstruction has ended or the time is up, because
+   * until then an unknown worker may exist and not have reported yet.
    */
   async #tell(worker: WorkerId, wanted: Cordon): Promise<Leader> {
     let leader = this.#host.leader();

@@ -28,7 +28,10 @@ import { addressOf } from './members.ts';
 import { describeObstacle } from './obstacles.ts';
 import { spreadArtifacts } from './spread.ts';
 
-/** How long a call waits for the end of its change before it returns the progress. */
+/**
+ * How long a call waits for the end of its change before it returns the progress. The wait for the commit
+ * also gets the time of `PATIENCE`.
+ */
 const REPLY_MS = 2_000;
 const LOOK_EVERY_MS = 100;
 const RETRY_MS = 1_000;

@@ -88,7 +88,8 @@ export class EventLog {
   }
 
   /**
-   * The numbers of crashes among those events, by the name of their function. It may have been deleted since.
+   * The numbers of crashes among those events, by the name of their function, for a limited number of
+   * functions. A function may have been deleted since.
    */
   get crashes(): readonly (readonly [name: string, count: number])[] {
     return this.#crashes.entries();

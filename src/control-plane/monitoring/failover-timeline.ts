@@ -34,7 +34,7 @@ export const CAUSES: Readonly<Record<Cause, string>> = {
  * - `elected`, `no-op`: the replica has won, and then applied the term's first entry.
  * - `beacon`: the first beacon is sent.
  * - `hello`, `demand`: the first report of a worker, and the first demand of a data plane, have arrived.
- * - `placed`: the first command to create a sandbox is sent.
+ * - `placed`: the first command to create a sandbox, other than for a trial, is sent.
  * - `endpoint`: the endpoint of that sandbox is published.
  */
 type Stage =
@@ -110,7 +110,10 @@ export class FailoverTimeline {
     return true;
   }
 
-  /** The time from the hint, or from the request to take over, until the term's first entry was applied. */
+  /**
+   * The time from the hint, or else from the first campaign or the request to take over, until the term's
+   * first entry was applied.
+   */
   get electionMs(): number | undefined {
     const { gone, candidacy } = this.#atMs;
     const [fromMs, toMs] = [gone ?? candidacy, this.#atMs['no-op']];

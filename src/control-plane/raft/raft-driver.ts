@@ -164,8 +164,8 @@ export class RaftDriver {
     this.#subscription = raftBus.subscribe(this.#subjects.raftInbox(this.#config.replica), (message) => {
       const from = senderOf(message.subject);
       if (message.payload.length === 0) {
-        // An empty message is a probe. The response shows that this replica is alive, and a leader also sends
-        // a heartbeat to all.
+        // An empty message is a probe. The response shows that this replica is alive. A leader also sends a
+        // heartbeat to all, unless it has just sent one.
         if (message.reply !== '') raftBus.publish(message.reply, NO_PAYLOAD);
         this.#loop.raft(() => this.#raft.probed(this.#ports.clock.now()));
         return;
@@ -493,8 +493,8 @@ export class RaftDriver {
   }
 
   /**
-   * The folder to which this replica's damaged log was moved. It is undefined once a leader has sent it
-   * entries.
+   * The folder to which this replica's damaged log was moved. It is undefined once the replica has applied
+   * entries from a leader.
    */
   get damagedLog(): string | undefined {
     return this.#state.appliedIndex === 0 ? this.#identity.damagedLog : undefined;

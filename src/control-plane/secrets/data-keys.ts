@@ -54,7 +54,10 @@ export class SecretKeys implements SecretKeysBackend {
     await this.#commit({ requestId: own, keys: [cipherOf(this.#ports).newDataKey(key)], retired: [] }, by);
   }
 
-  /** Rewraps the data keys and adds a new one. No secret's value is rewritten (SK2). */
+  /**
+   * Rewraps the data keys and adds a new one, unless the key file's first key wraps them all already. No
+   * secret's value is rewritten (SK2).
+   */
   async rotate(
     requestId: RequestId,
     check: KeyCheck,

@@ -54,8 +54,8 @@ export class SecretDelivery implements LeaderService {
   }
 
   /**
-   * Records a change of secrets as an event, and has the leader replace the sandboxes that have earlier
-   * values.
+   * Records a change of secrets as an event. Unless the change is only staged for the next deployment, it
+   * also has the leader replace the sandboxes that have earlier values.
    */
   applied({ secretsChange }: Applied, token: string | undefined): void {
     if (secretsChange === undefined) return;

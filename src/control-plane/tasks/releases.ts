@@ -32,7 +32,8 @@ const WAIT_EVERY_MS = 250;
  */
 const OVERRUN_MS = 2 * limits.runClientMs + limits.runGraceMs;
 /**
- * After a release command has succeeded, the next one waits this long for its client to send the deployment.
+ * After a release command has succeeded, the next one waits up to this long for its client to send the
+ * deployment. It does not wait if that deployment is known to have begun before its own.
  */
 const HANDOVER_MS = 5_000;
 
@@ -218,7 +219,7 @@ export class Releases {
 
   /**
    * Starts the command unless an earlier attempt has, and waits for its end.
-   * @param whileWaiting is called every few seconds
+   * @param whileWaiting is called before each attempt to start it, and every few seconds while it runs
    * @throws BatonError `trial-failed` if it has failed, or if its outcome is unknown
    */
   async run(release: Release, by: ApiToken, whileWaiting: () => Promise<void>): Promise<void> {

@@ -11,7 +11,7 @@ import { explain, isBatonError } from '../../lib/errors.ts';
 import type { FunctionName, FunctionUid } from '../../lib/ids.ts';
 import type { TriggerHost } from './host.ts';
 
-/** A problem that returns within this time is not reported as an event again. */
+/** After an event, the trigger reports no other event of that kind for this long. */
 const QUIET_MS = 60_000;
 
 export interface Owner {

@@ -41,7 +41,7 @@ import { StoredCursor } from './stream-cursor.ts';
 
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = { message: 500, source: 3_000 } as const;
-/** The pause between two writes of the cursor. */
+/** The pause between two writes of the cursor. It grows while the position does not advance. */
 const SAVE_MS = 250;
 /**
  * The interval at which a waiting message's deadline is extended. It is well within the source's wait for an

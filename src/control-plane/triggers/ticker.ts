@@ -1,7 +1,7 @@
 /**
  * Advances all running schedules of a leader with one timer, for triggers.ts. They wait in a heap by the
- * wall-clock time of their next step, and a limited number step at once. If the clock is set back, all become
- * due again. Without schedules, no timer runs.
+ * wall-clock time of their next step, and a limited number step at once. If the clock is set back by more
+ * than a second, all become due again. Without schedules, no timer runs.
  */
 import { Heap } from '../../core/calls/heap.ts';
 import { limits } from '../../lib/limits.ts';

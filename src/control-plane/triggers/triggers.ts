@@ -39,7 +39,10 @@ const UPCOMING = 3;
 /** A reply waits this long for new triggers to store their position. */
 const START_MS = 4_000;
 const START_POLL_MS = 10;
-/** Cursors that a killed leader left behind are removed this long after an election. */
+/**
+ * Cursors that a killed leader left behind are removed this long after an election, if the new leader has
+ * found any trigger to run.
+ */
 const SWEEP_MS = 60_000;
 const FORGET = { attempts: 20, pauseMs: 3_000 } as const;
 const MAX_PROBLEMS = 20;

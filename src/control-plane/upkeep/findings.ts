@@ -25,8 +25,8 @@ const MAX_BYTES = { message: 500, hint: 300 } as const;
  */
 const RELEARN_MS = 45_000;
 /**
- * The patience for a host's finding, because the leader notices the processes of a dead host one after the
- * other.
+ * The patience for a host's finding outside planned work, because the leader notices the processes of a dead
+ * host one after the other.
  */
 const HOST_MS = 10_000;
 /** The most failing triggers that a status reply lists. */

@@ -59,7 +59,7 @@ export function errorsFinding(
 /**
  * Returns the finding for a function whose latest requests have all failed. That has lasted already, so it
  * needs no patience. A new leader may get no request of a quiet function for hours, so it keeps the alert
- * until it has seen a success.
+ * until it has seen a success, or for `limits.alertMemoryMs`.
  */
 export function failureRunFinding(
   { name }: Pick<FunctionRecord, 'name'>,

@@ -32,7 +32,9 @@ export interface Membership {
    */
   readonly foundersHash: number;
   readonly members: readonly Member[];
-  /** The ids of removed replicas, oldest first. They are not accepted again. */
+  /**
+   * The ids of the last `limits.removedReplicas` removed replicas, oldest first. They are not accepted again.
+   */
   readonly removed: readonly ReplicaId[];
 }
 

@@ -1,8 +1,8 @@
 /**
  * A survey measures for how much of the last `WINDOW_MS` a replica has waited for its disk and for each peer.
- * It runs only while the leader suspects a fault. It takes a sample every `SAMPLE_MS`, in which each target
- * (the disk or a peer) may count as prompt or as late. handover.ts drives it, and compares the leader's
- * results with a follower's.
+ * It runs while the leader suspects a fault, and a few seconds longer. It takes a sample every `SAMPLE_MS`,
+ * in which each target (the disk or a peer) may count as prompt or as late. handover.ts drives it, and
+ * compares the leader's results with a follower's.
  *
  *   SV1  Waits are counted in samples, and sockets are read before each one. So the replica's own pause is no
  *        wait.
