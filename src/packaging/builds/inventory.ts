@@ -34,7 +34,8 @@ const BYTECODE = /(?:^|\/)\.venv\/.*\/__pycache__$/;
 
 /**
  * A listed path with its version. A directory has `completeAtMs`, its change time, if all its entries are
- * listed. While that time stays the same, nothing was added to the directory, so it need not be read.
+ * listed and that time is reliable. While that time stays the same, nothing was added to the directory, so it
+ * need not be read.
  */
 type Listed = readonly [path: string, version: string, completeAtMs?: number];
 

@@ -1,7 +1,7 @@
 /**
- * Searches the text of files for the names of variables and of other files. Builds use such a mention as a
- * sign that an install script or a build reads the variable or the file, and so must run again if that has
- * changed.
+ * Searches the text of files, up to `READ_BYTES` of each, for the names of variables and of other files.
+ * Builds use such a mention as a sign that an install script or a build reads the variable or the file, and
+ * so must run again if that has changed.
  */
 import { headOf, statOf } from '../files/source.ts';
 

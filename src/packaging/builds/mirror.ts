@@ -2,9 +2,9 @@
  * Keeps a build's work copy of the project's sources up to date, so that a build (build.ts) writes nothing
  * into the project. A source is a path in the project, and a place is its path in the copy.
  *
- * The copy has no .git, no installed packages and no .tsbuildinfo. Of earlier output, it omits only dist and
- * the directories that the build script names. Under `baton dev` the function runs in such a copy, which is
- * built again after each change.
+ * The copy has no .git, no installed packages and no .tsbuildinfo. It omits earlier output only if Git
+ * ignores that, and only in hidden directories and in usual ones such as dist (`earlierOutput` in
+ * node-steps.ts). Under `baton dev` the function runs in such a copy, which is built again after each change.
  */
 import { createHash } from 'node:crypto';
 import {

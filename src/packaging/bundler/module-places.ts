@@ -3,9 +3,9 @@
  * still find the files next to them. A module's place is an object with its `url`, `filename` and `dirname`.
  *
  * The bundler (bundle.ts) replaces these expressions with a mark, which is an identifier such as
- * `__batonPlace0000`. In each module outside the bundle's directory, the mark then gets a number of its own.
- * The bundle's first line defines each mark as a place. All marks have one length, so the source map stays
- * valid.
+ * `__batonPlace0000`. In each of the function's own modules outside the bundle's directory, the mark then
+ * gets a number of its own. The bundle's first line defines each mark as a place. All marks have one length,
+ * so the source map stays valid.
  */
 import { dirname, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';

@@ -49,7 +49,8 @@ export function variablesIn(file: string, stat: Stats): readonly string[] {
 
 /**
  * Returns the names to which a file gives a value. Any value counts in a file such as .env or secrets.json
- * (`isMeantForValues`). Elsewhere, a reference, a label or a placeholder does not.
+ * (`isMeantForValues`), unless that is a template or a shell script. Elsewhere, a reference, a label or a
+ * placeholder does not.
  * @param place the file's path in the project. It differs from `file` if that is the target of a link, or a
  * build's copy.
  */

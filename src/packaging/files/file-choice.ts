@@ -113,8 +113,8 @@ export class FileChoice {
   }
 
   /**
-   * Adds the content of a directory of which the code may read any file, without secrets, and without hidden,
-   * generated, ignored and large entries.
+   * Adds the content of a directory of which the code may read any file. It leaves out secrets, hidden
+   * entries other than .well-known, generated and ignored entries, and large ones at the directory's top.
    */
   addUnnamed(directory: string): void {
     this.#add(directory, (place, stat, source) =>

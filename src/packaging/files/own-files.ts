@@ -26,7 +26,8 @@ export function isDependencies(directory: string): boolean {
 }
 
 /**
- * Lists the own files below a directory, without the paths in .batonignore.
+ * Lists the own files below a directory, without the paths in .batonignore. It enters no further directory
+ * once it has more files than an artifact may have.
  * @param hidden the names of the only hidden directories that are entered
  */
 export function ownFiles(root: string, hidden: readonly string[] = []): OwnFiles {

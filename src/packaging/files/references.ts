@@ -64,7 +64,7 @@ export interface References {
   readonly imports: readonly string[];
   /** The arguments of `require.resolve`, which a bundler does not follow. */
   readonly resolved: readonly string[];
-  /** All string literals. */
+  /** The string literals of up to 200 characters. The list is empty for Python. */
   readonly texts: readonly string[];
 }
 

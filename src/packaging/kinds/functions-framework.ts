@@ -85,8 +85,8 @@ function scriptOf(project: Project): string | undefined {
 
 /**
  * Detects the framework in a Node project. Having the package is not enough, because a handler or a server
- * may use it for local tests. So the project must start it in its start script, or have no other way to
- * start.
+ * may use it for local tests. So unless the user asks for this kind, the project must start it in its start
+ * script, or have no other way to start.
  */
 async function inNode(project: Project): Promise<Finding | undefined> {
   const isDeclared = scriptOf(project) !== undefined;

@@ -35,7 +35,7 @@ export const namedLambda: Row<FoundHandler> = {
 /**
  * The row for a custom runtime, which is a program that fetches its events from Lambda's Runtime API. It is
  * either a Go package that a SAM or Serverless file names, or a file `bootstrap` together with the setting
- * `lambda.event`.
+ * `lambda.event`, in a directory without a go.mod.
  */
 export const customRuntime: Row<Finding & { readonly goPackage: string | undefined }> = {
   kinds: ['lambda'],

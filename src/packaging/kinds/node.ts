@@ -37,9 +37,9 @@ interface FoundFile extends Finding {
 }
 
 /**
- * The row for a directory with a first module. It leaves the directory to later rows in two cases: the module
- * is a JavaScript server that runs as it is, or it exports no handler and the project has a start script or a
- * Procfile.
+ * The row for a directory with a first module. Unless `--kind module` is given, it leaves the directory to
+ * later rows in two cases: the module is a JavaScript server whose packages are not above the directory, or
+ * it neither listens nor exports a handler, and the project has a start script or a Procfile.
  */
 export const firstModule: Row<FoundFile> = {
   kinds: ['module', 'node', 'lambda', 'program'],
@@ -66,8 +66,8 @@ export const firstModule: Row<FoundFile> = {
         start: file,
       };
     const steps = await stepsIfUnprepared(project, join(project.directory, file));
-    // If a server needs a build, the project's own start command is used instead of bundling the source. The
-    // project's compiler knows the right options, and its command knows where the result is.
+    // If a server needs a build, and the project has a start command, that is used instead of bundling the
+    // source. The project's compiler knows the right options, and its command knows where the result is.
     if (kind === 'node' && steps.build.length > 0) {
       const web = procfileLine(project.directory);
       if (web !== undefined) return procfileRecipe(project, web);

@@ -122,8 +122,8 @@ export function otherLanguageHint(project: Project): string | undefined {
 }
 
 /**
- * Returns the project's own build, if the start command needs its output and that is missing or older than
- * the sources.
+ * Returns the project's own build, if the start command needs its output, and that is missing or older than
+ * the sources, or a build is asked for.
  */
 export function otherLanguageSteps(project: Project, line: string): Steps | undefined {
   const language = languagesOf(project).find(({ started }) => started.test(line));

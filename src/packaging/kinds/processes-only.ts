@@ -46,7 +46,8 @@ export const processesOnly: Row = {
 
 /**
  * Whether the project is deployed with the web server that a usual row has detected (its finding), although
- * it declares no web process. If the result is false, only its processes run. Any sign of a server is enough.
+ * it declares no web process. If the result is false, only its processes run. Unless the user has set `web:
+ * false`, any sign of a server is enough.
  */
 export async function keepsFinding(project: Project, { kind }: Finding): Promise<boolean> {
   const { deployed, tasks, kind: asked } = project.request;

@@ -7,8 +7,8 @@
  *
  * The template is read through `Field` (field.ts). `take` and `apply` mark a key as used, and the user is
  * warned of the others. A value is unknown if it is a reference that baton cannot resolve. `guard` is the
- * protection that applies to all routes of the template, and an unplaced route stands for routes whose paths
- * are unknown.
+ * protection that applies to all routes of the template's APIs, and an unplaced route stands for routes whose
+ * paths are unknown.
  */
 import { join } from 'node:path';
 import {

@@ -2,9 +2,9 @@
  * Leaves Node's development dependencies, here also called tools, out of a program's artifact, with and
  * without a build. package-path.ts calls this before it selects the files.
  *
- * A package stays if the server imports or names it, or if another package loads it (used-packages.ts). All
- * stay if a command runs one of them, since a tool loads others as its plugins, and also if baton cannot tell
- * which ones the server loads.
+ * A package stays if the server imports or names it, unless the build has bundled those imports. It also
+ * stays if another package loads it (used-packages.ts). All stay if a command runs one of them, since a tool
+ * loads others as its plugins, and also if baton cannot tell which ones the server loads.
  *
  * A program is a function that a command starts, and the server is its code. `words` are the words of its
  * commands, and `homes` the directories in which these run. A member is a package of the project's workspace.

@@ -27,8 +27,9 @@ type Missing = readonly [packages: readonly string[], lacksModule: boolean];
 type Imports = 'imports' | 'requiredImports';
 
 /**
- * Whether this machine has the packages that the project needs. A listed package that is missing does not
- * count if neither the code nor the command names it, such as a test runner.
+ * Whether this machine has the packages that the project needs. A listed package that is missing usually does
+ * not count if neither the code nor the command names it, such as a test runner. It does count for Django,
+ * and if the command is a shell script or an unknown program.
  * @param line the start command. It omits a server for which baton has a substitute.
  * @param counted which imports must be there
  */

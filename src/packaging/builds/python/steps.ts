@@ -40,8 +40,9 @@ export interface PythonNeeds {
 }
 
 /**
- * Returns the steps of a Python project. It needs no dependencies installed if it lists none, or if its own
- * environment or this machine has them, in the pinned versions and for the workers.
+ * Returns the steps of a Python project. It needs no dependencies installed if it lists none. Unless a build
+ * is asked for, the same holds if its own environment or this machine has them, in the pinned versions and
+ * for the workers.
  * @throws BatonError `invalid-argument` if the workers have no fitting Python
  */
 export async function pythonSteps(
