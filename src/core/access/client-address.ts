@@ -12,7 +12,8 @@ export const MAPPED_IPV4: RegExp = /^::ffff:(?=\d+\.)/i;
 const ADDRESS_CHARS = 45;
 
 /**
- * Returns the last address that is not a trusted proxy. A client can write the earlier ones itself.
+ * Returns the last address that is not a trusted proxy, because a client can write the earlier ones itself.
+ * If all are trusted, it returns the first.
  * @param forwardedFor the addresses that the proxies have added, separated by commas
  */
 export function clientBehindProxies(forwardedFor: string, isTrusted: (address: string) => boolean): string {
@@ -25,7 +26,7 @@ export function clientBehindProxies(forwardedFor: string, isTrusted: (address: s
 
 /**
  * Returns the address or network that counts as one client. For IPv6 that is the /64, because a host chooses
- * any address of it (RFC 8981).
+ * any address of it (RFC 8981). A mapped IPv4 address counts as IPv4.
  */
 export function clientNetwork(address: string): string {
   if (!address.includes(':')) return address;

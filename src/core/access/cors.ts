@@ -48,7 +48,8 @@ function originHeaders(rule: CorsRule, origin: string | undefined): Header[] {
 }
 
 /**
- * Replaces the function's own CORS headers, because a browser rejects a response with two allowed origins.
+ * Adds the rule's CORS headers in place of the function's own `access-control-allow-*` headers, because a
+ * browser rejects a response with two allowed origins.
  */
 export function withCors(headers: readonly Header[], rule: CorsRule, origin: string | undefined): Header[] {
   const own = headers.filter(([name]) => !name.startsWith('access-control-allow-'));

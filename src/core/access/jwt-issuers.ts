@@ -109,8 +109,8 @@ export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule,
 }
 
 /**
- * Describes the problem of a rule that admits strangers. Returns undefined if the rule admits none, or if it
- * admits them on purpose by listing the subject `*`.
+ * Describes the problem of a rule that admits strangers. Returns undefined if the issuer is not known as a
+ * shared one, if the rule names an owner, or if it admits strangers on purpose by listing the subject `*`.
  */
 export function strangersOf(rule: JwtRule): { readonly problem: string; readonly hint: string } | undefined {
   const shared = SHARED.find(({ name }) => name.test(normalized(rule.issuer).toLowerCase()));

@@ -4,9 +4,10 @@
  * findings. It sends the messages that `next` returns. The ledger is the replicated part of this state, from
  * which the next leader continues.
  *
- * An alert is `pending` until its problem has lasted for the receiver's `afterMs`. It is then `due`, and
- * `sent` after the delivery. A notice is an alert about an event, such as a dead letter: an asynchronous call
- * that has failed for good. A receiver with the format `heartbeat` gets only an empty message at intervals.
+ * An alert is `pending` until its problem has lasted at least for the receiver's `afterMs`. It is then `due`,
+ * and `sent` after the delivery. A notice is an alert about an event, such as a dead letter: an asynchronous
+ * call that has failed for good. A receiver with the format `heartbeat` gets only an empty message at
+ * intervals.
  *
  *   AL1  The caller stores the ledger before it sends a message, so the next leader repeats one whose
  *        delivery is uncertain.
@@ -24,17 +25,19 @@ import { admit, keyOf } from './admission.ts';
 /** The leader asks for the next message at this interval. */
 export const STEP_MS = 500;
 const HOUR_MS = 3_600_000;
-/** An alert that is still open is sent again after this time. */
+/** An open alert, unless it is a notice, is sent again this long after its last message. */
 const REMINDER_MS = 24 * HOUR_MS;
 /**
  * A pending alert enters the ledger once its problem has lasted this long. A new leader must itself see a
- * stored problem for as long before the alert fires.
+ * stored problem for as long, or for the receiver's `afterMs` if that is less, before the alert fires.
  */
 const CONFIRM_MS = 5_000;
 /** The longest wait for further changes, which often have the same cause. */
 const GATHER_MS = 10_000;
 /**
- * How long a problem must be absent before its alert ends (AL2). The time doubles with the alert's `repeats`.
+ * How long a problem must be absent before its alert ends (AL2). The time begins at `first`, or at the
+ * receiver's `afterMs` if that is less, and doubles with the alert's `repeats` up to `most`. A longer `gapMs`
+ * of the alert replaces it.
  */
 const QUIET_MS = { first: limits.alertQuietMs, most: HOUR_MS } as const;
 /**
@@ -80,7 +83,10 @@ export class AlertTracker {
   readonly #tracks = new Map<string, Track>();
   /** The alerts that have ended lately, by which flapping is recognized. */
   #ended: Ledger['ended'];
-  /** When the budget of messages is full again (AL4). Each message moves this time further ahead. */
+  /**
+   * When the budget of messages is full again (AL4). Each message moves this time further ahead, except those
+   * to Alertmanager and heartbeats, which have no budget.
+   */
   #refilledMs: number;
   /** The failure of the last delivery, with the time of the retry. */
   #failure: Failure | undefined;
@@ -164,14 +170,14 @@ export class AlertTracker {
   }
 
   /**
-   * Handles an observation that lacks the problem. The alert ends only after the problem has been absent for
-   * a while (AL2).
+   * Handles an observation that lacks the problem. An alert that has fired ends only after the problem has
+   * been absent for a while (AL2).
    */
   #onAbsent(track: Track, mayBeMissed: boolean): void {
     track.finding = undefined;
     track.worseMs = undefined;
-    // A pending alert that this leader has seen is interrupted by any absence. Otherwise two short problems,
-    // such as two restarts of an upgrade, would count as one that has lasted.
+    // A pending alert that this leader has seen counts as absent even if the observation may have missed it.
+    // Otherwise two short problems, such as two restarts of an upgrade, would count as one that has lasted.
     const isInterrupted = track.alert.phase === 'pending' && track.firstSeenMs !== undefined;
     track.absentMs = mayBeMissed && !isInterrupted ? undefined : (track.absentMs ?? this.#observedMs);
     if (!this.#isOver(track)) return;

@@ -36,7 +36,8 @@ export interface Explanation {
   readonly panicUntilMs: number | undefined;
   /**
    * The requests that the ready sandboxes have room for, beyond the load and the reserve that the setting
-   * `burstCapacity` asks for. If this is negative, a rise of the load counts at once, without averaging.
+   * `burstCapacity` asks for. If this is negative, a rise of the load counts at once, without averaging. It
+   * is 0 or -1 if the setting is.
    */
   readonly excessBurst: number;
   /** The limit that changed the result, if one did. */

@@ -9,7 +9,7 @@ import type { Backlogs, CrowdedFunction } from '../model/call.ts';
 import { roomOf, type Occupancy } from './shares.ts';
 import type { QueueUsage } from './usage.ts';
 
-/** Data planes receive the counts with every change once a function has room for fewer calls than this. */
+/** Data planes receive the counts with every change of a function that has room for fewer calls than this. */
 const NEAR_CALLS = 10_000;
 /** They also receive them each time that the records of open calls have grown by this part of their limit. */
 const BYTES_STEP = 1 / 64;

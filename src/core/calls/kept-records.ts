@@ -56,7 +56,10 @@ export class KeptRecords implements Use {
     return this.#seqs[at - 1] ?? 0;
   }
 
-  /** Returns the oldest records up to `seq`: as many as are within `most`, and at least one. */
+  /**
+   * Returns the numbers of the oldest records up to `seq`. It takes at most `most.calls`, and stops with the
+   * record that reaches or crosses `most.bytes`.
+   */
   oldest(seq: number, most: Use): number[] {
     const count = Math.min(this.countUntil(seq), most.calls);
     let at = 0;

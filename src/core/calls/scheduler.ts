@@ -47,8 +47,8 @@ export interface ScheduledFunction {
   readonly concurrency: number;
   readonly maxBacklog: number | undefined;
   /**
-   * Whether its sandboxes have a concurrency limit. Its calls then wait for them at one data plane, which is
-   * `owner` once there is one.
+   * Whether its sandboxes have a concurrency limit. Its calls then go to one data plane while that has room,
+   * which is `owner` once there is one.
    */
   readonly isLimited: boolean;
   readonly owner: DataPlaneId | undefined;
@@ -252,8 +252,9 @@ export class CallScheduler {
   }
 
   /**
-   * Compares the calls that a runner reports with those assigned to it. A missing call waits again, an
-   * unassigned one is given to the runner, and any other that is not the runner's is aborted there.
+   * Compares the calls that a runner reports with those assigned to it. A call that is missing `MISSES` times
+   * in a row waits again, an unassigned one is given to the runner, and any other that is not the runner's is
+   * aborted there.
    */
   #reconcile(runner: Runner, present: ReadonlySet<CallId>): void {
     for (const call of runner.calls) {

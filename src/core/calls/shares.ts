@@ -9,7 +9,7 @@
  *
  *   QS1  The open calls of a function take at most as much as stays free, in calls and in bytes. So one
  *        function gets half, and the next half of the rest. No room is reserved per function, and no accepted
- *        call is removed.
+ *        call is removed. `FEW_CALLS` and `SET_BACKLOG_RATIO` are exceptions for the number of calls.
  *   QS2  Ended calls have a limit of their own. Above it, the largest holders lose their oldest records
  *        (usage.ts).
  *   QS3  The open calls of a prefix stay within its quota, and one function takes at most nine times as much
@@ -43,7 +43,8 @@ const MIB = 1_048_576;
 const OPEN_PART = limits.openCallsPercent / 100;
 const KEPT_PART = { least: limits.keptCallsPercent / 200, withOpen: limits.keptCallsPercent / 100 } as const;
 /**
- * A function may have this many open calls even beyond its share, as long as the cluster has room for them.
+ * A function may have this many open calls even beyond its share of the calls, as long as the cluster has
+ * room for them. Its `maxBacklog` and its share of the bytes still apply.
  */
 const FEW_CALLS = 8;
 /** A function that sets `async.maxBacklog` may take this many times as many places as stay free. */

@@ -1,5 +1,5 @@
 /**
- * The state machine of an asynchronous call: each function returns the call's next record. A call is
+ * The state machine of an asynchronous call: each transition returns the call's next record. A call is
  * `waiting`, then `running` on a data plane, and then waits for a retry or ends. One that fails for good is a
  * dead letter. Data planes and the leader write each result by compare-and-set against the record that it was
  * derived from, so of two competing writers only one succeeds.
@@ -99,7 +99,9 @@ export function acquired(head: CallHead, holder: DataPlaneId): CallHead {
   return { ...afterLoss(head), state: 'running', holder, attempts: head.attempts + 1 };
 }
 
-/** Adds the running attempt to the history. Call this before {@link afterAttempt}. */
+/**
+ * Adds the running attempt to the history, unless it found no capacity. Call this before `afterAttempt`.
+ */
 export function withAttempt(
   head: CallHead,
   outcome: AttemptOutcome,

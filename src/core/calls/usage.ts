@@ -12,7 +12,8 @@ import { storedForMs } from './transitions.ts';
 
 /**
  * The kinds of ended calls. Results include canceled calls. An eviction treats each kind of each function as
- * a holder of its own, and takes from the largest holders. So a flood of results evicts no dead letters.
+ * a holder of its own, and takes from the largest holders. So a flood of results does not evict a function's
+ * few dead letters.
  */
 export const KEPT_KINDS = ['results', 'deadLetters'] as const;
 export type KeptKind = (typeof KEPT_KINDS)[number];
@@ -67,7 +68,10 @@ export class QueueUsage {
     return this.#kept.get(uid)?.[kind];
   }
 
-  /** Returns when the function's newest dead letter ended, or 0 if it has had none. */
+  /**
+   * Returns when the function's newest dead letter ended, or 0 if it has had none. The time is forgotten with
+   * the last record of the function's ended calls.
+   */
   lastFailedMs(uid: FunctionUid): number {
     return this.#kept.get(uid)?.lastFailedMs ?? 0;
   }

@@ -33,8 +33,9 @@ const MAX_HOSTS = 8;
 /** A process whose clock was wrong at the last message keeps the agreed time for this long. */
 const HOLD_MS = 600_000;
 /**
- * The agreed time is set back only if messages show the earlier time for this long. A process that was paused
- * first reads old messages, whose times look like a step back.
+ * A step back of the agreed time by more than `MAX_SKEW_MS` counts only if messages show the earlier time for
+ * this long, or if the process' own clock agrees with it. A process that was paused first reads old messages,
+ * whose times look like a step back.
  */
 const CONFIRM_MS = 500;
 /** A process decodes a beacon for its time at least at this interval. */

@@ -27,7 +27,10 @@ export const NO_READINGS: Readings = {
   usedCores: new Map(),
 };
 
-/** Returns the readings after a heartbeat. The figures that it lacks stay as they were. */
+/**
+ * Returns the readings after a heartbeat. The figures of memory and CPU use that it lacks stay as they were,
+ * but `room` and `begunStarts` are always replaced.
+ */
 export function mergeReadings(last: Readings, { room, begunStarts, memory, cpu }: WorkerReadings): Readings {
   return {
     room,

@@ -1,8 +1,9 @@
 /**
  * Replaces the certificate authority of the hosts that `baton host` manages, in three phases: all hosts trust
  * both authorities (`trusting`), all get certificates of the new one (`issuing`), and all drop the old one
- * (`dropping`). Each phase waits for every host, also for one that is down, which would otherwise come back
- * unable to reach the others. The leader carries out these decisions (control-plane/hosts/driver.ts).
+ * (`dropping`). Each phase waits for every host that has been admitted, also for one that is down, which
+ * would otherwise come back unable to reach the others. The leader carries out these decisions
+ * (control-plane/hosts/driver.ts).
  */
 import { limits } from '../../lib/limits.ts';
 import type { HostsView } from '../metadata/host-table.ts';

@@ -49,7 +49,8 @@ export class DeadHosts {
   }
 
   /**
-   * Decides the removal of a host that has been dead for its `ephemeralMs`, or returns undefined before that.
+   * Decides the removal of a host that has been dead for its `ephemeralMs`, or returns undefined before that
+   * and while the host restarts for an upgrade.
    */
   decideExpiry(facts: Facts, host: Host): Decision | undefined {
     const { ephemeralMs = Number.POSITIVE_INFINITY } = host;

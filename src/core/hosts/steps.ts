@@ -196,7 +196,7 @@ function turnOf(facts: Facts, host: Host): Wait | undefined {
   return { waitsFor: `the join of ${address}${fix}` };
 }
 
-/** Returns the wait for a worker's drain, or undefined if no sandbox is left to move. */
+/** Returns the wait for a worker's drain, or undefined if the worker is drained, dead or unknown. */
 export function drainWait(drain: DrainRow | undefined): Wait | undefined {
   if (drain === undefined || drain.phase === 'drained' || drain.phase === 'dead') return undefined;
   const { worker, phase, left, waiting } = drain;
@@ -208,7 +208,8 @@ export function drainWait(drain: DrainRow | undefined): Wait | undefined {
 }
 
 /**
- * Begins the removal of a host, or returns undefined if that is in progress already.
+ * Begins the removal of a host. If that is in progress already, it returns undefined, unless `isForced` cuts
+ * a drain short.
  * @throws BatonError `conflict`
  */
 export function decideRemoval(facts: Facts, host: Host, isForced: boolean): Decision | undefined {

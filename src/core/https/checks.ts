@@ -39,7 +39,10 @@ export function afterCheck(before: HostCheck | undefined, result: CheckResult, w
   };
 }
 
-/** Returns when to check again. The longer a result lasts, the less often it is checked. */
+/**
+ * Returns when to check again. The longer a result lasts, the less often it is checked, up to a pause of
+ * `LAST_RECHECK_MS`.
+ */
 export function recheckMsOf({ checkedMs, sinceMs }: HostCheck): number {
   const pauseMs = Math.min(LAST_RECHECK_MS, Math.max(FIRST_RECHECK_MS, (checkedMs - sinceMs) / 8));
   return Math.ceil(checkedMs + pauseMs);

@@ -65,8 +65,8 @@ export function isWaiting(backoff: Backoff | undefined, wallMs: number): backoff
 }
 
 /**
- * Returns the wait after one more failure. It doubles with each, unless `leastMs` gives its length, and a
- * longer `Retry-After` goes before both.
+ * Returns the wait after one more failure. It doubles with each up to a limit, unless `leastMs` gives its
+ * length, and a longer `Retry-After` goes before both. A running wait is not shortened.
  */
 function next(before: Backoff | undefined, failure: AcmeFailure, wallMs: number, leastMs = 0): Backoff {
   const { kind, reason, retryAfterMs } = failure;

@@ -22,10 +22,11 @@ const lifetimeOf = ({ notBeforeMs, notAfterMs, storedMs }: Dated): number =>
 
 /**
  * Returns when to renew. With advice, that is a random time in the authority's window (RFC 9773, section
- * 4.2), the same for every leader. Otherwise it is when a third of the lifetime is left.
+ * 4.2), the same for every leader. Otherwise it is when a third of the lifetime is left. The bounds below may
+ * move either time.
  */
 export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wallMs: number): number {
-  // A time in the future was taken from a wrong clock.
+  // A time more than an hour in the future was taken from a wrong clock.
   const certificate =
     stored.storedMs > wallMs + HOUR_MS ? { ...stored, storedMs: stored.notBeforeMs } : stored;
   const { fingerprint, notAfterMs, storedMs } = certificate;
@@ -36,7 +37,7 @@ export function renewalMsOf(stored: Dated, advice: RenewalAdvice | undefined, wa
   if (advice?.window === undefined) return Math.ceil(Math.max(earliestMs, notAfterMs - lifetimeMs / 3));
   const { startMs, endMs } = advice.window;
   const chosenMs = startMs + ((endMs - startMs) * hashLane(fingerprint)) / 2 ** 32;
-  // Whatever the advice, the renewal begins while a sixth of the lifetime is left.
+  // Advice cannot delay the renewal beyond the time at which a sixth of the lifetime is left.
   return Math.ceil(Math.max(earliestMs, Math.min(chosenMs, notAfterMs - lifetimeMs / 6)));
 }
 

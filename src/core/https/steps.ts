@@ -9,7 +9,7 @@
  * temporary copy of a function. Both have host names of their own.
  *
  *   CO1  Only a host of a route, a tag or a preview is ordered, and only while the account is enabled.
- *   CO2  An order needs a recent check that the host leads to this cluster.
+ *   CO2  An order needs a recent check that the host leads to this cluster, unless the account skips checks.
  *   CO3  One order is placed at a time, and stored before the next, so a failover loses at most one.
  *   CO4  No request is sent during a pause (a wait that applies to all hosts), and one at a time after it.
  */
@@ -65,7 +65,7 @@ const CHECK_VALID_MS = 60_000;
 const RETRY_AFTER_REPAIR_MS = 60_000;
 const CHECKS_AT_ONCE = 16;
 const REQUESTS_AT_ONCE = 4;
-/** The most rows of each kind that one command removes. */
+/** One call of `sweep` removes at most this many certificates, as many orders, and as many budgets. */
 const SWEEP_ROWS = 200;
 
 const wait = (cause: Wait['cause'], reason: string, untilMs = Infinity): Wait => ({

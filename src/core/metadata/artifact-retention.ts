@@ -8,8 +8,9 @@ import { limits } from '../../lib/limits.ts';
 import { lacksInodes, type DiskSpace } from '../worker/cache-policy.ts';
 
 /**
- * A disk is short below this free space, or below a tenth of its size if that is more. Workers on the same
- * disk drop their cache at half of this, so the replica's unused artifacts are deleted first.
+ * A disk is short below this free space, or below a tenth of its size if that is more, but never while half
+ * of it is free. Workers on the same disk drop their cache at half of this, so the replica's unused artifacts
+ * are deleted first.
  */
 const SHORT_BYTES = 2 * 2 ** 30;
 
@@ -20,8 +21,8 @@ function lacksBytes({ freeBytes, totalBytes }: DiskSpace): boolean {
 }
 
 /**
- * Whether a function must give up old revisions: the disk is short, revisions take over a third of it, and
- * this function's take over a hundredth.
+ * Whether a function must give up old revisions: the disk is short of bytes, revisions take over a third of
+ * it, and this function's take over a hundredth.
  * @param namedBytes the size of the artifacts of all revisions
  * @param ownBytes the size of those of this function
  */
@@ -31,7 +32,7 @@ export function isCrowding(space: DiskSpace, namedBytes: number, ownBytes: numbe
 
 /**
  * The archives (parts of artifacts) of deployments in progress, which must not be removed. A reservation ends
- * when revisions use all its parts, or when its time is up.
+ * when revisions use all its parts, when its time is up, or as the oldest when there are too many.
  */
 export class PartReservations {
   /** The reserved lists of parts, by their joined digests, oldest first. */

@@ -11,9 +11,9 @@
  * revisions are pruned, except the latest ones, all with traffic or a tag, those of the settled routes
  * (settled-routes.ts), and the one that a rollback returns to.
  *
- * Any change of traffic ends a running canary, except the leader's verdict. A deployment of a third revision
- * first returns the traffic to the baseline, so that an unproven revision becomes neither the next baseline
- * nor the target of a rollback.
+ * Any change of traffic ends a running canary, except the leader's verdict. A deployment that gives traffic
+ * to a third revision first returns the traffic to the baseline, so that an unproven revision becomes neither
+ * the next baseline nor the target of a rollback.
  */
 import { functionUid, revisionId, type RevisionId } from '../../lib/ids.ts';
 import {

@@ -5,7 +5,7 @@
  * The rows are the open release commands, so that those of a function run one at a time.
  *
  * A release command runs before a deployment's first sandbox, for example to migrate a database. It is open
- * until a leader has recorded its end.
+ * until a leader has recorded its end, or until a later release command finds that its time is up.
  */
 import type { FunctionName } from '../../lib/ids.ts';
 import { addLanes, hashLane, hashText, type Lanes } from '../../lib/lanes.ts';
@@ -23,7 +23,7 @@ export class ReleaseTable implements ReplicatedTable<Command, Snapshot> {
   readonly kinds = ['claim-task', 'end-release'] as const;
   readonly #rows = new Map<FunctionName, OpenRelease>();
 
-  /** Returns the function's last release command, unless a leader has seen its end. */
+  /** Returns the function's last release command, if that is still open. */
   of(name: FunctionName): OpenRelease | undefined {
     return this.#rows.get(name);
   }

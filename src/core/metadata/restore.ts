@@ -62,8 +62,9 @@ function withoutAuthor(entry: RestoreRevision): RestoreRevision {
 }
 
 /**
- * Whether a backup of this function would have the same entry. Two fields are not compared: a backup may lack
- * the revisions' authors, and further one-off lines of a Procfile may have finished since it was taken.
+ * Whether a backup of this function would have the same entry. Besides the ids that a restore assigns, two
+ * fields are not compared: a backup may lack the revisions' authors, and further one-off lines of a Procfile
+ * may have finished since it was taken.
  */
 export function hasEntry(record: FunctionRecord, entry: RestoreRevision): boolean {
   const own = entriesOf(record)[entry.position];

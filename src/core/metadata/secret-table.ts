@@ -92,7 +92,10 @@ export class SecretTable implements ReplicatedTable<SecretCommand, Snapshot> {
     return this.#replaceWithin(edited(current, command), bounds);
   }
 
-  /** Stores secrets from a backup, unless the function already has some. */
+  /**
+   * Stores secrets from a backup. Live ones are refused if the function has any secrets, and staged ones if
+   * it has staged ones.
+   */
   #restoreList({ name, stage, secrets }: RestoreSecrets, bounds: MetadataLimits): Executed {
     const current = this.of(name);
     if (stage ? current.staged !== undefined : this.#byName.has(name))

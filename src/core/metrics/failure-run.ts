@@ -1,7 +1,7 @@
 /**
  * A failure run is a function's failed requests in a row. It shows a fault however rarely the function is
- * called, so the leader uses it for alerts. Any response below 500 ends the run. A request whose caller left
- * before the response may be a long poll, so it neither ends nor extends the run.
+ * called, so the leader uses it for alerts. A response of the function with a status below 500 ends the run.
+ * A request whose caller left before the response may be a long poll, so it neither ends nor extends the run.
  */
 import { limits } from '../../lib/limits.ts';
 import type { RequestCounts } from '../model/messages/request-counts.ts';

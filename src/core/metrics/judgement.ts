@@ -2,11 +2,13 @@
  * Chooses the requests by which a canary is compared with its baseline, the revision before it. canaries.ts
  * in the leader calls `judge`, and comparison.ts has the statistics. A visitor is a browser that a cookie
  * keeps on one revision, so its requests are not independent samples (ADR 86). Declined requests are those
- * with a redirect or a 4xx status, and the outlier is the visitor with the most of them.
+ * with a status from 300 to 498, except 304. The outlier is the visitor with the most of them, if any has
+ * some.
  *
  * A side is the canary or its baseline.
  *
- *   JG1  Each side is judged without the outlier's declined requests. Its server errors count.
+ *   JG1  Each side is judged without the outlier's declined requests, if enough others are left. The
+ *        outlier's server errors count.
  *   JG2  If the canary has too few requests besides the outlier's, declined requests can delay the verdict,
  *        but cause no rollback.
  *   JG3  The sides may have different proportions of visitors. So a rise of declined requests must also show
@@ -51,7 +53,7 @@ function judgeErrors(own: Outcomes, baseline: Outcomes): Judgement {
 
 /**
  * Returns the errors among the requests without the outlier's declined ones, because a flood of 404s would
- * dilute the error rate (JG1).
+ * dilute the error rate (JG1). This does not lower the number of requests below `limits.canaryRequests`.
  */
 function errorsOf(side: Side): Outcomes {
   const others = side.requests - outlierOf(side).declined;

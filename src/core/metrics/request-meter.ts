@@ -109,7 +109,7 @@ export class RequestMeter {
     (metered.increment ?? this.#begin(revision, metered)).coldStarts++;
   }
 
-  /** Removes and returns the oldest increments, as many as fit a report. */
+  /** Removes and returns the oldest increments, until they reach the limits of a report. */
   take(nowMs: number): RequestCounts[] {
     this.#expire(nowMs);
     const taken: RequestCounts[] = [];

@@ -4,9 +4,9 @@
  * decide whether a canary, a new revision on trial, is rolled back (judgement.ts). Data planes and the leader
  * both use this class.
  *
- * Its memory is bounded. An entry's rank is its number of declined requests. In a full table a newcomer
- * replaces the entry with the lowest rank and inherits that rank, as in the Space-Saving algorithm, so a
- * frequent visitor is never kept out.
+ * Its memory is bounded. An entry's rank is its number of declined requests. In a full table a newcomer with
+ * declined requests replaces the entry with the lowest rank and inherits that rank, as in the Space-Saving
+ * algorithm, so a frequent visitor is never kept out.
  */
 import { limits } from '../../lib/limits.ts';
 import {

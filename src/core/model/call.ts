@@ -21,7 +21,7 @@ export type CallState = (typeof CALL_STATES)[number];
 export const isOpen = ({ state }: Pick<CallHead, 'state'>): boolean =>
   state === 'waiting' || state === 'running';
 
-/** The function key `async`, with its defaults filled in. */
+/** The function key `async`, with defaults filled in for all fields but `maxBacklog`. */
 export interface AsyncPolicy {
   /** The number of failed attempts after which a call is a dead letter. */
   readonly attempts: number;
@@ -34,8 +34,8 @@ export interface AsyncPolicy {
   readonly concurrency: number;
   readonly keepResultsMs: number;
   /**
-   * The most open calls that the function may have. Without it, its share of the queue is the limit
-   * (shares.ts).
+   * The most open calls that the function may have. The default is `limits.callBacklog`. Its share of the
+   * queue limits it too (shares.ts).
    */
   readonly maxBacklog: number | undefined;
   /**
@@ -90,7 +90,7 @@ export interface CallHead {
   readonly firstDueMs: number;
   /** When the next attempt may start. After the end, it is when the last one could. */
   readonly dueMs: number;
-  /** The number of attempts that were started. */
+  /** The number of attempts that were started, except those that found no capacity. */
   readonly attempts: number;
   /** The number of attempts that count against the limit. One that was lost with its data plane does not. */
   readonly failures: number;

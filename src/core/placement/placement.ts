@@ -12,10 +12,10 @@
  *   PL2  Nothing is placed on a worker that is cordoned, does not report, or lacks a label of the selector.
  *   PL3  The choice is a function of its inputs: the workers in their order, the turn, and the random
  *        generator.
- *   PL4  A choice scores at most SCORED workers, however many there are, and then only those in a less
+ *   PL4  A search scores at most SCORED workers, however many there are, and then only those in a less
  *        crowded failure domain.
  *   PL5  The strategies that spread sandboxes avoid a worker whose starts are queued.
- *   PL6  Failure domains (spread.ts) count before any score or bonus.
+ *   PL6  In the strategies that score workers, failure domains (spread.ts) count before any score or bonus.
  *
  * The scores are kube-scheduler's, over CPU and memory as they would be after the placement. They are not
  * rounded to whole numbers as there, because 50 mCPU on a machine of 64 cores would not move them.
@@ -216,7 +216,10 @@ export class Placer {
   }
 }
 
-/** Chooses the emptiest worker. One that has the image is preferred, as by kube-scheduler's ImageLocality. */
+/**
+ * Chooses the emptiest worker. If the code is slow to fetch, one that has it is preferred, as by
+ * kube-scheduler's ImageLocality.
+ */
 function leastAllocatedFirst<T extends Candidate>(choice: Choice<T>): T | undefined {
   const { workers, holders, request, anywhere, holding } = choice;
   const best = emptiest(workers, request, anywhere);

@@ -5,7 +5,10 @@
  */
 import type { ColdStart, StartTimes } from '../model/messages/timing.ts';
 
-/** A stage may be negative by this much, because the clocks of two hosts run at slightly different speeds. */
+/**
+ * The stage `queue` may be negative by this much, because the clocks of two hosts run at slightly different
+ * speeds.
+ */
 const TOLERATED_MS = 1;
 
 /** The times of a request's wait, by the data plane's clock. */

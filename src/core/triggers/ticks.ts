@@ -25,7 +25,7 @@ import type { Schedule, SchedulePolicy } from '../model/functions/trigger.ts';
 const HOLD_MS = (limits.tickGraceMs * 2) / 3;
 const HOLD_POLL_MS = 50;
 /**
- * If the cursor is ahead of the clock by less than this, it does not move back, and the schedule just waits.
+ * The cursor moves back into a gap only if some gap ends at least this far ahead of the clock.
  */
 const REWIND_MS = 10_000;
 /**
@@ -33,7 +33,7 @@ const REWIND_MS = 10_000;
  * may differ by as much, and a failover must repeat no tick.
  */
 const REPEAT_MS = 2 * MAX_SKEW_MS;
-/** A cursor keeps this many of its latest gaps, and as many of its longest. */
+/** A cursor keeps this many of its latest gaps, and as many of the longest among the others. */
 const MAX_GAPS = 4;
 /** A cursor keeps at most this many decided spans. */
 const MAX_DECIDED = 16;

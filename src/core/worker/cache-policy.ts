@@ -83,7 +83,8 @@ export function fitsBudget(cached: readonly CachedCode[], space: DiskSpace, want
 }
 
 /**
- * Returns the least recently used code, if the disk is short or the cache is over its budget.
+ * Returns the least recently used code that no sandbox uses, if the disk is short or the cache is over its
+ * budget.
  * @param wantedBytes the size that is about to be written
  */
 export function nextEviction(

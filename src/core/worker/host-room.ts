@@ -17,8 +17,8 @@ export const LAST_RESERVE_MIB = 32;
 export function roomOf(host: HostMemory): MemoryRoom {
   const { totalMiB, availableMiB, sandboxesMiB, swapMiB = 0, jailsLeftMiB = Infinity, mappedMiB = 0 } = host;
   const usualMiB = Math.min(RESERVE.mostMiB, Math.max(RESERVE.leastMiB, totalMiB * RESERVE.share));
-  // The reserve is no larger than the sandboxes' present use. So a few small sandboxes can still start on a
-  // laptop that other programs have filled.
+  // The reserve is no larger than the sandboxes' present use, unless that is below the smallest reserve. So a
+  // few small sandboxes can still start on a laptop that other programs have filled.
   const reserveMiB = Math.max(LAST_RESERVE_MIB, Math.min(usualMiB, sandboxesMiB));
   return {
     totalMiB,

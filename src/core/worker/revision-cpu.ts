@@ -7,8 +7,9 @@ import type { SandboxId } from '../../lib/ids.ts';
 
 const MAX_SAMPLES = 16;
 /**
- * A revision is saturated only if at least this share of the sampled sandboxes computes. With fewer, one long
- * computation uses the cores while the other requests only wait, and further sandboxes help those.
+ * A revision is saturated only if at least this share of the samples finds a sandbox that computes. With
+ * fewer, one long computation uses the cores while the other requests only wait, and further sandboxes help
+ * those.
  */
 const COMPUTING_SHARE = 0.6;
 /**

@@ -7,7 +7,7 @@ import type { SandboxStatus } from '../model/sandbox.ts';
 import type { MemoryUsage } from '../model/messages/worker-report.ts';
 
 const REPORT_EVERY_MS = 3_000;
-/** A sandbox that has grown by this factor is reported at once. */
+/** A sandbox is reported at once if it exceeds the largest reported one of its revision by this factor. */
 const NOTABLE_GROWTH = 1.25;
 
 interface Measured {

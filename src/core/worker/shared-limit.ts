@@ -37,7 +37,8 @@ export function sandboxToKill<T>(limit: SharedLimit, sizes: ReadonlyMap<T, numbe
 export const isNearlyFull = (limit: SharedLimit): boolean => leftBelow(limit) <= 0;
 
 /**
- * Returns the time until the next check, which is the time that sandboxes need to fill the remaining room.
+ * Returns the time until the next check, which is the time that sandboxes need to fill the remaining room,
+ * and at least `SHORTEST_WAIT_MS`.
  */
 export function nextCheckMs(limit: SharedLimit): number {
   return Math.max(SHORTEST_WAIT_MS, leftBelow(limit) / GROWTH_MIB_PER_MS);

@@ -49,8 +49,8 @@ export class TaskOutput {
   }
 
   /**
-   * Returns as many chunks as fit one message, from the number `wanted` on. `at` is higher than that if the
-   * chunks in between were discarded.
+   * Returns the chunks for one message, from the number `wanted` on. The last one may cross
+   * `limits.runChunkBytes`. `at` is higher than `wanted` if the chunks in between were discarded.
    */
   read(wanted: number): { readonly at: number; readonly chunks: readonly OutputChunk[] } {
     const at = Math.min(Math.max(wanted, this.#first), this.end);

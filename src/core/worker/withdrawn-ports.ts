@@ -27,7 +27,10 @@ export class WithdrawnPorts {
     if (this.#seqs.size < MOST) this.#seqs.set(sandbox, withdrawSeq);
   }
 
-  /** Removes and returns the sandboxes that no data plane has any more. */
+  /**
+   * Removes and returns the sandboxes that no data plane has any more, up to the first that one may still
+   * have.
+   */
   take(storedSeq: number): SandboxId[] {
     const dropped: SandboxId[] = [];
     for (const [sandbox, seq] of this.#seqs) {

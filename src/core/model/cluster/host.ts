@@ -66,8 +66,8 @@ export interface Host {
   /** The number of the host's data planes, by default one. They share a key and a password. */
   readonly dataPlanes?: number;
   /**
-   * The host is removed after it has been dead for this long (ephemeral.ts). Without it, only an operator
-   * removes the host.
+   * The host is removed after it has been dead for this long (ephemeral.ts). Without it, or if it has volumes
+   * or a replica, only an operator removes the host.
    */
   readonly ephemeralMs?: number;
   /**

@@ -40,7 +40,10 @@ export interface Finding {
   readonly gapMs?: number;
   /** The problem is sent again when this rises. */
   readonly level?: number;
-  /** A notice reports something that has happened, so it has no reminder and no message at its end. */
+  /**
+   * A notice reports something that has happened, so it has no reminder, and once it is sent, only
+   * Alertmanager gets a message at its end.
+   */
   readonly isNotice?: true;
 }
 
@@ -53,7 +56,10 @@ export interface Alert extends Finding {
   readonly sinceMs: number;
   /** When the alert was last sent, or 0 if it never was. */
   readonly sentMs: number;
-  /** How often the problem has returned or become worse. Each time doubles the wait for its next message. */
+  /**
+   * How often the problem has returned or become worse. Each time doubles the wait for its next message, up
+   * to a limit.
+   */
   readonly repeats: number;
   /** The alert became critical after it had fired as a warning. */
   readonly wasWarning?: true;

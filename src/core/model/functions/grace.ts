@@ -1,6 +1,7 @@
 /**
- * The default of `scaleToZeroGraceMs`, the time for which an idle function keeps its last sandbox. It depends
- * on other keys of the function. The API fills it in, and set-keys.ts compares stored values with it.
+ * The default of `scaleToZeroGraceMs`, the time for which a function keeps its last sandbox after its load
+ * has ceased to ask for one. It depends on other keys of the function. The API fills it in, and set-keys.ts
+ * compares stored values with it.
  */
 
 export const DEFAULT_STABLE_WINDOW_MS = 60_000;

@@ -131,8 +131,8 @@ export function presentKeys(document: Document): readonly FilledKey[] {
 }
 
 /**
- * Guesses whether a document was read from a cluster and not written by hand, because it has three quarters
- * of the filled keys. Their presence then does not show that the user chose them.
+ * Guesses whether a document was read from a cluster and not written by hand, because it has about three
+ * quarters of the filled keys. Their presence then does not show that the user chose them.
  */
 export function isReadBack(present: readonly FilledKey[]): boolean {
   return present.length >= Math.floor(FILLED_KEYS.length * 0.75);

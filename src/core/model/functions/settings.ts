@@ -89,7 +89,10 @@ interface Setting<Name extends SettingName> {
   readonly storedDefault?: FunctionSettings[Name];
   /** Data planes do not receive the setting, so their version does not matter. */
   readonly isLeaderOnly?: true;
-  /** A deployment that omits the setting keeps it. That is always so for a setting that restricts callers. */
+  /**
+   * A deployment that omits the setting keeps it. That is also so for a setting that restricts callers,
+   * except that a new `access` may drop `jwt` and `callers`.
+   */
   readonly isSticky?: true;
   /** Returns the inner keys and values in use that the last release would misread. */
   later?(value: NonNullable<FunctionSettings[Name]>): readonly Feature[];
@@ -269,8 +272,9 @@ interface Deployed {
 
 /**
  * Returns the settings after a deployment. Usually an omitted setting returns to its default. But a
- * deployment that leaves traffic to other revisions does not describe the whole function, so it keeps all
- * settings that it omits. So does one from a client that knows no settings.
+ * deployment that leaves traffic to other revisions does not describe the whole function, so it keeps the
+ * settings that it omits. So does one from a client that knows no settings. `staysIfOmitted` has the
+ * exceptions.
  */
 export function settingsAfter(
   current: FunctionSettings | undefined,

@@ -56,7 +56,7 @@ export function mountsOf({ volumes = [], volumeIds = '' }: VolumeKeys): VolumeMo
 export const writableMounts = (keys: VolumeKeys): VolumeMount[] =>
   mountsOf(keys).filter(({ isReadOnly, isTemporary }) => !isReadOnly && !isTemporary);
 
-/** Returns the flag of the command line that makes this mount. */
+/** Returns the flag of the command line that makes this mount, without the option `temporary`. */
 export function flagOf({ name, path, isFile, isReadOnly, id }: VolumeMount): string {
   const text = [name, path, isFile && 'file', isReadOnly && 'ro', id && `id=${id}`].filter(Boolean).join(':');
   return `--volume ${/^[\w./:=-]+$/.test(text) ? text : shellQuoted(text)}`;

@@ -82,8 +82,8 @@ export interface SandboxResults {
 }
 
 /**
- * A data plane sends this every 250 ms, and at once when an acknowledgement changes. A revision that is
- * missing from `loads` has no load on this data plane.
+ * A data plane sends this every 250 ms by default, and at once when an acknowledgement changes. A revision
+ * that is missing from `loads` has no load on this data plane.
  */
 export interface DataPlaneReport {
   readonly kind: 'report';

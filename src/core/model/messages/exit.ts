@@ -74,8 +74,9 @@ export const isFullHost = (reported: Reported): boolean => exitOf(reported).caus
 export const isMemoryKill = ({ cause }: Exit): boolean => cause === 'memory' || cause === 'full-host';
 
 /**
- * Whether the exit counts as a crash. Two exits do not: the one with `TIMEOUT_STATUS`, by which the sandbox
- * of an AWS Lambda handler ends at each timeout, and SIGTERM, which is a request to stop.
+ * Whether the exit counts as a crash. Besides the status 0, two exits of the process do not: the one with
+ * `TIMEOUT_STATUS`, by which the sandbox of an AWS Lambda handler ends at each timeout, and SIGTERM, which is
+ * a request to stop. Nor do the causes `stopped` and `unknown`.
  */
 export function isCrash(exit: Exit): boolean {
   if (exit.cause === 'status') return exit.status !== 0 && exit.status !== TIMEOUT_STATUS;
