@@ -95,9 +95,10 @@ export class DataPlane {
   }
 
   /**
-   * Stops the data plane. It serves on until its asynchronous calls have ended, since they may call other
-   * functions, and it may be the only data plane. Then it lets requests in flight finish for up to
-   * `drainGraceMs`. Requests that are still queued shortly before the end are rejected.
+   * Stops the data plane. It serves on until its asynchronous calls have ended or timed out, for at most
+   * `callGraceMs`, since they may call other functions, and it may be the only data plane. Then it lets
+   * requests in flight finish for up to `drainGraceMs`. Requests that are still queued shortly before the end
+   * are rejected.
    * @param onWait is called with the number of running calls, once a second
    */
   async stop(onWait: (running: number) => void = () => undefined): Promise<void> {

@@ -17,8 +17,8 @@ const EVERY_MS = 1_000;
 const CLOSE_MS = 2_000;
 const WARN_EVERY_MS = 60_000;
 /**
- * The size of the lines that are sent in one request, a batch. Even with the lines' attributes and in any
- * encoding, the request stays below the 4 MiB that collectors accept by default.
+ * The approximate limit on the size of the lines that are sent in one request, a batch. Even with the lines'
+ * attributes and in any encoding, the request stays below the 4 MiB that collectors accept by default.
  */
 const BATCH_SIZE = 524_288;
 

@@ -191,8 +191,9 @@ export class OutputKeeper {
   }
 
   /**
-   * Saves the unsaved lines in batches of up to `file.batchBytes`, one for each function in turn. The number
-   * of rounds is set by the buffer's size at the start, so that new lines cannot prolong the write for ever.
+   * Saves the unsaved lines in batches of up to about `file.batchBytes`, one for each function in turn. The
+   * number of rounds is set by the buffer's size at the start, so that new lines cannot prolong the write for
+   * ever.
    */
   async #saveAll(file: OutputFile): Promise<void> {
     for (let turns = Math.ceil(this.#logs.size / file.batchBytes); turns > 0; turns--) {

@@ -17,7 +17,9 @@ import { decodeTaskRequest, encodeTaskReply, SEALED } from '../wire/task-codec.t
 import type { WorkerPorts } from './config.ts';
 import { RunSession } from './run-session.ts';
 
-/** An ended command is remembered for this time, in which a client that was cut off can ask for its end. */
+/**
+ * An ended command is remembered for up to this time, in which a client that was cut off can ask for its end.
+ */
 const REMEMBERED_MS = 600_000;
 /** The reply if there is no such session, or the request may not access it. */
 const UNKNOWN: TaskReply = { isKnown: false, inputSeq: 0, outputAt: 0, output: [] };

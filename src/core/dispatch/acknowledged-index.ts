@@ -4,7 +4,8 @@
  * it. data-plane/tables/tables.ts calls this class.
  *
  * A revoked key, or a change of a function's settings or tags, may shut callers out. Such a change is
- * reported only once it is in the table file, so that a restart without a leader cannot undo it.
+ * reported only after a write of the table file, so that a restart without a leader cannot undo it. If that
+ * write fails, the change is reported all the same.
  */
 import { canonical } from '../model/canonical.ts';
 import type { RoutedFunction } from '../model/function.ts';

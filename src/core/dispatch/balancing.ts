@@ -19,7 +19,10 @@ export interface Candidates {
   /** All endpoints that take requests, with or without a free slot. */
   readonly ready: readonly EndpointState[];
   readonly random: Prng;
-  /** Returns a nearer endpoint with no more requests, if there is one (nearness.ts). */
+  /**
+   * Returns a nearer endpoint with no more requests, if nearness.ts finds a suitable one, and otherwise
+   * `picked`.
+   */
   readonly nearer: (picked: EndpointState) => EndpointState;
   /** The position in `ready` at which round robin continues. */
   cursor: number;

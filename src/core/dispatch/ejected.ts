@@ -37,7 +37,10 @@ export class EjectedEndpoints {
     return true;
   }
 
-  /** Returns the pause before the endpoint is tried again. It doubles with each refused connection. */
+  /**
+   * Returns the pause before the endpoint is tried again. It doubles with each refused connection, up to a
+   * maximum.
+   */
   #pauseMs({ backoffMs }: EndpointState, phase: EjectedPhase): number {
     if (phase === 'outlier') return limits.outlierPauseMs;
     if (phase !== 'refused') return this.#retryMaxMs;

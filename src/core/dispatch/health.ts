@@ -1,8 +1,9 @@
 /**
  * The dispatcher's decisions about sandboxes that run but do not work: checks of silent ones, and the
- * ejection of outliers (outliers.ts). An ejected endpoint gets no requests for a while. Siblings are the
- * other sandboxes of the same revision. sandbox-check.ts in the data plane sends the checks, and the leader
- * replaces the sandboxes that are reported.
+ * ejection of outliers (outliers.ts). An ejected endpoint gets no requests for a while, except that an
+ * outlier still serves the callers that are tied to it. Siblings are the other sandboxes of the same
+ * revision. sandbox-check.ts in the data plane sends the checks, and the leader replaces the sandboxes that
+ * are reported.
  *
  * A sandbox that leaves a request without a response for `timeoutMs`, and has responded to no other since, is
  * checked, and gets no requests meanwhile. It is replaced in two cases:

@@ -1,12 +1,11 @@
 /**
  * Tracks the endpoints that are leaving the service, and ends their streams (streams.ts). The dispatcher
- * reports those that are still in use, and the leader stops a sandbox that no data plane reports. There are
- * three kinds:
+ * reports those that are still in use, and the leader stops a sandbox that no data plane reports.
  *
  * A stream is a request that the revision's timeout no longer limits, and a subscription is a stream that may
  * never end, such as a WebSocket. A `following` subscription is useless once its client's other requests go
  * elsewhere. A session is the requests of one caller that are tied to one sandbox. Room is the resources that
- * a sandbox occupies.
+ * a sandbox occupies. There are three kinds of leaving endpoints:
  *
  * - An endpoint with `isSurplus` belongs to a revision that was scaled down. It stays for its open requests
  *   and their sessions.

@@ -22,7 +22,10 @@ import type { ConnectionCheck } from '../model/messages/condition.ts';
 export type Verdict = 'sound' | 'suspect' | 'unreachable';
 
 export const PEER_TICK_MS = 100;
-/** A peer becomes suspect this long after the first unanswered probe. */
+/**
+ * A peer that something waits for becomes suspect this long after the first unanswered probe, plus an
+ * allowance for its round trip.
+ */
 const SUSPECT_MS = 300;
 /**
  * When probes open a new connection during a silence, because one connection can break while its host is
@@ -31,7 +34,7 @@ const SUSPECT_MS = 300;
 const RECONNECT_MS = { first: 1_000, every: 4_000 } as const;
 /**
  * The silence after which a peer is unreachable. It is the leader's `suspicionMs`, once a beacon has
- * announced that.
+ * announced that, but no shorter than `least`.
  */
 export const UNREACHABLE_MS = { least: 1_000, unannounced: 3_000 } as const;
 /**

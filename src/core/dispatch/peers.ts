@@ -37,8 +37,8 @@ export class Peers {
 
   /**
    * Returns the address at which the endpoint's worker is probed. A sandbox's own port does not qualify,
-   * because a full backlog looks like a silent host. There is none if the sandbox is on this host, or if it
-   * has no TLS and no check has passed yet.
+   * because a full backlog looks like a silent host. Without TLS, there is none until a port at the sandbox's
+   * own host address has passed a check, and so never for a unix socket.
    */
   targetOf({ worker, address }: Endpoint): ConnectionCheck | undefined {
     if (address.startsWith('tls:'))

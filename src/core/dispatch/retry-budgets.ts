@@ -4,9 +4,9 @@
  * stopped responding.
  *
  * Retries of requests that a sandbox may have received are limited to a tenth of a revision's requests, plus
- * a reserve of ten. The reserve starts full, as in gRPC's retry throttling, because a dying sandbox loses
- * several requests at once, even if its revision is new. The reserve does not refill while the revision is
- * idle.
+ * a reserve of ten. Retries after the loss of a host are exempt (retry-table.ts). The reserve starts full, as
+ * in gRPC's retry throttling, because a dying sandbox loses several requests at once, even if its revision is
+ * new. The reserve does not refill while the revision is idle.
  */
 import type { RevisionId } from '../../lib/ids.ts';
 

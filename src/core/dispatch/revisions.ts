@@ -72,7 +72,10 @@ export class Revisions<T> {
     return state;
   }
 
-  /** Returns the revision's state, and creates it if necessary. Returns undefined for an unknown revision. */
+  /**
+   * Returns the revision's state, and creates it if necessary. Returns undefined for an unknown revision that
+   * has no state.
+   */
   obtainKnown(id: RevisionId, nowMs: number): RevisionDispatch<T> | undefined {
     return this.#states.get(id) ?? (this.#routings.has(id) ? this.obtain(id, nowMs) : undefined);
   }
@@ -128,7 +131,7 @@ export class Revisions<T> {
     return [...this.#states.values()].filter(({ owner }) => owner?.dataPlane === dataPlane);
   }
 
-  /** Returns the endpoints on unreachable workers whose revisions have queued requests. */
+  /** Returns the serving endpoints on unreachable workers whose revisions have queued requests. */
   unreachable(): SandboxId[] {
     return [...this.#active]
       .flatMap(({ queue, endpoints }) => (queue.length > 0 ? [...endpoints] : []))

@@ -14,8 +14,8 @@ const ISO_DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)? ?(?:Z|[+-
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d\d [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d GMT$/;
 
 /**
- * Whether the request has `X-Baton-Async`. A value that is not understood counts too, so that `wishesOf`
- * rejects it.
+ * Whether the request has `X-Baton-Async` with a value other than `0` or `false`. A value that is not
+ * understood counts too, so that `wishesOf` rejects it.
  */
 export function asksForAsync(headers: HeaderList): boolean {
   const value = headerOf(headers, 'x-baton-async');

@@ -64,7 +64,8 @@ export class Runner {
   }
 
   /**
-   * Takes the first step of a stop: starts no more calls, and waits for each running one until its timeout.
+   * Takes the first step of a stop: starts no more calls, and waits for each running one until its timeout,
+   * but for at most `limitMs` in all.
    * @param onWait is called with the number of running calls, once a second
    */
   async finish(limitMs: number, onWait: (running: number) => void): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Puts a path prefix that was stripped from the request back into the redirects and cookie paths of the
  * response, like nginx's `proxy_redirect` and `proxy_cookie_path`. reply.ts calls it, if mount.ts has decided
- * so. A path that already has the prefix stays, because its function has read `X-Forwarded-Prefix`.
+ * so. A path that already has the prefix usually stays, because its function has read `X-Forwarded-Prefix`.
  */
 
 /** The place of a function in its caller's URLs. */

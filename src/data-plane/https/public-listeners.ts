@@ -1,8 +1,9 @@
 /**
  * The listeners for browsers, usually on ports 443 and 80, which listeners.ts opens and closes. They respond
  * to ACME challenges, by which a certificate authority checks control of a domain. They redirect plain HTTP
- * to HTTPS, and pass all other requests on to be served like any caller's. A port that is taken does not stop
- * the data plane: it is reported as a fault, and tried again.
+ * to HTTPS, unless its route allows plain HTTP or a trusted proxy has received it over HTTPS. They pass all
+ * other requests on to be served like any caller's. A port that is taken does not stop the data plane: it is
+ * reported as a fault, and tried again.
  */
 import type { Fault } from '../../core/model/messages/condition.ts';
 import type { PublicPorts } from '../../core/model/cluster/https.ts';

@@ -6,8 +6,8 @@
  * The attempt's peer is the sandbox's worker, or the owner. peer-watch.ts probes it, and passes on the
  * verdict: sound, suspect or unreachable.
  *
- *   WE1  A request that is not safe to repeat is sent only to a peer that has just responded, if need be to
- *        a probe.
+ *   WE1  A request that is not safe to repeat is sent only to a peer that has just responded, if need be to a
+ *        probe. If the peer cannot be probed, the request is sent without that.
  *   WE2  A suspicion ends only requests of which nothing was sent. The others end when the peer is lost or
  *        has restarted.
  */

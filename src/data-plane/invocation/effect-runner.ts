@@ -43,7 +43,10 @@ export class EffectRunner {
     this.#wake?.cancel();
   }
 
-  /** Carries out the pending effects, including those that are added meanwhile. */
+  /**
+   * Carries out the pending effects, including those that are added meanwhile. Those beyond `EFFECTS_AT_ONCE`
+   * are postponed.
+   */
   run(): void {
     if (this.#running) return;
     this.#running = true;

@@ -65,7 +65,7 @@ export interface SentRequest {
   readonly ticket: Ticket<unknown>;
   readonly endpoint: EndpointState;
   readonly sentMs: number;
-  /** The number of requests to which the sandbox had responded by then. */
+  /** The endpoint's `answers` by then, a counter of its responses and timeouts. */
   readonly answersBefore: number;
 }
 

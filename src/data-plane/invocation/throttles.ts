@@ -14,8 +14,8 @@
  *   TH3  It responds late to a check, a request of the data plane's own (sandbox-check.ts). A server that
  *        only keeps long polls open responds at once.
  *
- * Each late check halves the number of requests that the sandbox gets at a time, and each prompt one doubles
- * it.
+ * A late check halves the number of requests that the sandbox gets at a time, as long as TH2 holds. Any other
+ * check doubles it.
  */
 import type { EndpointState } from '../../core/dispatch/endpoint.ts';
 import type { Clock, Timer } from '../../ports/system.ts';

@@ -3,11 +3,11 @@
  * leader has not confirmed. They are sent before any load, because load without endpoints would make the
  * leader start new sandboxes. They are sent again a second later, because a message may be lost.
  *
- * Workers confirm most endpoints in the meantime. So the first message has only the endpoints of revisions
- * with load (only their scale is decided before reconstruction ends) and the names of all workers (so that
- * the leader waits for them). The rest follows after 250 ms, or two seconds for a large table. The endpoints
- * of a revision that gets load are sent earlier. While many confirmations still arrive, the rest is
- * postponed, because the leader is still processing the reports of the workers.
+ * Workers confirm most endpoints in the meantime. So unless there are few, the first message has only the
+ * endpoints of revisions with load (only their scale is decided before reconstruction ends) and the names of
+ * all workers (so that the leader waits for them). The rest follows after 250 ms, or two seconds for a large
+ * table. The endpoints of a revision that gets load are sent earlier. While many confirmations still arrive,
+ * the rest is postponed, because the leader is still processing the reports of the workers.
  */
 import type { EndpointReplica } from '../../core/endpoints/endpoint-replica.ts';
 import type { RevisionLoad } from '../../core/model/messages/data-plane-report.ts';

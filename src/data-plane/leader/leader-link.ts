@@ -14,7 +14,7 @@ import type { Bus } from '../../ports/bus.ts';
 import type { Clock } from '../../ports/system.ts';
 import type { LeadKind, Subjects } from '../../wire/subjects.ts';
 
-/** A leader counts as silent after this time, which is five beacon intervals. */
+/** A leader counts as silent after this time, which is five beacon intervals by default. */
 const SILENCE_MS = 1_000;
 /**
  * How long a request for a snapshot waits for an overdue reply. With the usual timeout alone, no such request

@@ -8,7 +8,10 @@ import type { FunctionName, RevisionId } from '../../lib/ids.ts';
 
 /** A call is reported only after this time. Most calls are shorter, and so add nothing to reports. */
 const REPORTED_AFTER_MS = 250;
-/** Without reports, ended calls are removed when this many more have been added. */
+/**
+ * Without reports, ended calls are removed when the list has grown to twice its size after the last removal,
+ * plus this many.
+ */
 const SWEEP_CALLS = 1_024;
 
 interface Request {

@@ -134,7 +134,10 @@ export class ObservedRequest implements InboundRequest, EndedRequest {
     return this.#request.remoteAddress;
   }
 
-  /** Whether the response has ended, or the caller has left. */
+  /**
+   * Whether the response has ended, or the caller has left. It is also true for a request that is not
+   * recorded here, because it is ignored or another data plane has forwarded it.
+   */
   get isOver(): boolean {
     return this.#isOver;
   }

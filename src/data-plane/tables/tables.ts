@@ -11,7 +11,8 @@
  * The copies are also saved to the table file (table-store.ts). It is a cache with one purpose: a data plane
  * that restarts while no leader can be reached serves from it (`load`). A missing or damaged file is ignored.
  * The file is written in the background, except that a change which restricts callers is acknowledged only
- * after it is saved, so that such a restart cannot undo it.
+ * after a write, so that such a restart cannot undo it. If that write fails, the change is acknowledged all
+ * the same.
  */
 import { explain } from '../../lib/errors.ts';
 import type { ClusterId, DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -51,8 +52,8 @@ const EXPIRE_EVERY_MS = 10_000;
  */
 const CONFIRM_FILE_EVERY_MS = 60_000;
 /**
- * The pause between two writes, as a multiple of the last write's duration. It limits the cost of large
- * tables that change often.
+ * The pause between two writes, as a multiple of the last write's duration, up to `SAVE_REST_MOST_MS`. It
+ * limits the cost of large tables that change often.
  */
 const SAVE_REST = 100;
 const SAVE_REST_MOST_MS = 10_000;
@@ -98,7 +99,7 @@ export class Tables {
   readonly specs: SpecReplica = new SpecReplica();
   /**
    * The log index up to which this data plane acknowledges changes of functions. It stays before a change
-   * that restricts callers until that change is saved.
+   * that restricts callers until that change is saved, or its write has failed.
    */
   readonly acknowledged: AcknowledgedIndex = new AcknowledgedIndex(this.specs);
   /**
@@ -186,8 +187,8 @@ export class Tables {
         saved.endpoints,
         now - (stored.ageMs ?? Number.POSITIVE_INFINITY),
       );
-      // Old endpoints expire before any request is sent, because their ports may belong to other functions
-      // now.
+      // Old endpoints with TCP addresses expire before any request is sent, because their ports may belong to
+      // other functions now.
       const expired = this.endpoints.expire(now).changes.length;
       const { changes } = this.specs.onSnapshot(saved.specs);
       link.restore(saved.endpoints.fence);
@@ -249,7 +250,10 @@ export class Tables {
     this.#expire();
   }
 
-  /** Stops using an endpoint that has refused a connection, until its worker confirms it. */
+  /**
+   * Marks an endpoint that has refused a connection, so that the dispatcher is notified if the leader
+   * publishes it again.
+   */
   refuse(sandbox: SandboxId): void {
     this.endpoints.refuse(sandbox);
   }
@@ -412,7 +416,10 @@ export class Tables {
     );
   }
 
-  /** Removes endpoints that were not confirmed for long, because ports are reused for other functions. */
+  /**
+   * Removes the endpoints with TCP addresses that were not confirmed for long, because ports are reused for
+   * other functions.
+   */
   #expire(): void {
     const { clock } = this.#options;
     const now = clock.now();
@@ -429,7 +436,7 @@ export class Tables {
 
   /**
    * Schedules a write of the table file. It writes at once if an acknowledgement to the leader waits for
-   * that.
+   * that, and no write is running.
    */
   #saveSoon(): void {
     if (this.#stopped) return;

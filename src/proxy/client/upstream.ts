@@ -91,7 +91,7 @@ interface Pool {
   /**
    * Whether the server is known to keep connections open after its responses. Some servers close them without
    * notice, and a request that is written meanwhile is lost. So the first idle connection is watched for
-   * `STAYS_MS`, and requests wait for that.
+   * `STAYS_MS`, and requests wait for that, unless its response has stated that it stays open.
    */
   keepsOpen: boolean;
   /** The time at which a request last got an idle connection. */
@@ -122,7 +122,7 @@ export class SocketUpstream implements Upstream {
     this.#http2 = new H2Upstream(this.#options);
   }
 
-  /** The number of open connections, for tests and metrics. */
+  /** The number of open connections, for tests. */
   get connections(): number {
     let count = this.#http2.connections;
     for (const pool of this.#pools.values()) count += pool.all.size;

@@ -11,7 +11,10 @@ import { MuxError } from './frames.ts';
 
 /** The credit of a new stream, in each direction. This value is part of the protocol. */
 export const INITIAL_WINDOW_BYTES = 65_536;
-/** A window takes at most this part of the free budget, so that stalled streams leave some for others. */
+/**
+ * A window grows beyond its initial size by at most this part of the free budget, so that stalled streams
+ * leave some for others.
+ */
 const SHARE = 1 / 8;
 /** The time that is added to a round trip for the event loops at both ends. */
 const TURNS_MS = 5;
@@ -61,8 +64,8 @@ export class ReceiveWindow {
   grant(nowMs: number, roundTripMs: number): number {
     const before = this.#sizeBytes;
     const roundTrips = (nowMs - this.#grantedMs) / (roundTripMs + TURNS_MS);
-    // The window doubles if half of it was consumed within two round trips, and shrinks if that took eight or
-    // more.
+    // Within its bounds, the window doubles if half of it was consumed within two round trips, and shrinks if
+    // that took eight or more.
     const wanted = roundTrips < 2 ? 2 * before : roundTrips < 8 ? before : 0;
     const useful = LOCAL_BYTES + Math.floor(roundTripMs * BYTES_PER_MS);
     this.release();

@@ -8,7 +8,7 @@
  * quickly.
  */
 
-/** Requests wait no longer than this. */
+/** The wait of the requests ends in the first turn after this time, at the latest. */
 const LIMIT_MS = 5;
 
 export class Arrivals {

@@ -410,7 +410,8 @@ export class CallerConnection implements Carrier {
   }
 
   /**
-   * Makes the next response the last one. Closing the connection now could fail a request that is on its way.
+   * Makes the next response the last one, or a later one if requests are pipelined behind it. Closing the
+   * connection now could fail a request that is on its way.
    */
   retire(): void {
     this.#isRetired = true;

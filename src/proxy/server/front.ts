@@ -9,7 +9,8 @@
  * read. And a caller that is about to use a connection cannot know that it is closed. Therefore:
  *
  *   HC1  Requests that had arrived when closing began are served.
- *   HC2  Once no new connection is accepted, each response is the last on its connection, and announces it.
+ *   HC2  Once no new connection is accepted, each response is the last on its connection, and announces it,
+ *        unless further requests are already open there.
  *   HC3  A recently used connection waits for its next request (like `keepalive_min_timeout` of nginx). Some
  *        callers use their connections in turn, so the others wait too while connections keep ending, for
  *        at most half of the grace period.
@@ -141,7 +142,7 @@ export class SocketFront implements HttpFront {
     this.#clock = new CoarseClock(this.#sweepMs);
   }
 
-  /** The number of open connections, for tests. */
+  /** The number of open connections, which call-relay.ts compares with its limit. */
   get connections(): number {
     return this.#connections.size;
   }

@@ -5,8 +5,8 @@
  */
 
 /**
- * The most bytes that all responses of a connection may queue together. It keeps them within Node's memory
- * limit for the connection (`maxSessionMemory`).
+ * The bytes that the responses of a connection share equally. Each pauses after the write that reaches its
+ * share. That keeps them within Node's memory limit for the connection (`maxSessionMemory`).
  */
 const MAX_BYTES = 262_144;
 /** A caller reads promptly if a full queue drains within this time. */
