@@ -3,8 +3,9 @@
  * encoded commands of the log, and of artifacts (backup-file.ts). The client uploads the artifacts and sends
  * one entry per call.
  *
- * An entry whose object already exists is only compared with it, so an interrupted restore can be repeated.
- * Such entries are sent first, so that a conflict is found before the first change.
+ * An entry whose object already exists leaves that object as it is, so an interrupted restore can be
+ * repeated. The entries of existing functions, quotas, tokens and secrets are sent first and compared with
+ * them, so that a conflict among those is found before the first change.
  */
 import { triggerText } from '../../core/model/functions/trigger.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
@@ -16,7 +17,7 @@ export { readBackup, type BackupContents } from '../resources/backups/backup-fil
 
 /** This many objects are restored at the same time, so that their commands share writes to Raft's log. */
 const AT_ONCE = 8;
-/** The same number for callers' access keys and for certificates, which need no uploads. */
+/** This many access keys of callers, or certificates, are restored at the same time. They need no uploads. */
 const KEYS_AT_ONCE = 64;
 /**
  * The names of the tokens that `baton host init` may create, so that both the backup and the new cluster can

@@ -4,8 +4,8 @@
  * a project beside production. preview-document.ts applies this to the keys of a function.
  *
  * A route is a host name, optionally with a path, that leads to a function. A URL stays as it is if no route
- * of the project serves its path. If an origin in `cors.origins` would thus still lead to production, it
- * stays, and the preview's form of it is added.
+ * of the project serves its path, and it does not call one of the project's functions by name. If an origin
+ * in `cors.origins` would thus still lead to production, it stays, and the preview's form of it is added.
  */
 import { domainToASCII } from 'node:url';
 import { joinAddress } from '../../core/model/functions/address.ts';

@@ -36,7 +36,8 @@ export function isDashboardRequest({ method, headers }: IncomingMessage, path: s
 }
 
 /**
- * Sends an asset or the page. Every path that is not an asset names a view of the page.
+ * Sends an asset or the page. Every path below `DASHBOARD_PATH`, except those in `assets/`, names a view of
+ * the page. A path outside it is redirected there.
  * @throws BatonError `not-found`
  */
 export async function sendDashboard(

@@ -1,7 +1,7 @@
 /**
- * The record (see call.ts) of the API call that reads the audit list, which has a row for each change that
- * was made through the API. audited.ts writes the rows. A token may be limited to the functions whose names
- * begin with a prefix, and then sees only their rows.
+ * The record (see call.ts) of the API call that reads the audit list, which has rows for the latest changes
+ * that were made through the API. audited.ts writes the rows. A token may be limited to the functions whose
+ * names begin with a prefix, and then sees only their rows.
  */
 import type { AuditRecord } from '../../core/model/cluster/audit.ts';
 import { reaches } from '../../core/model/cluster/token.ts';

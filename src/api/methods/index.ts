@@ -133,7 +133,8 @@ export function callOf<M extends Method>(method: M): AnyCall<M> {
 }
 
 /**
- * Whether the call changes something. One that only reads has the role `view`, a GET route, or `isReadOnly`.
+ * Whether the call counts as changing something. It does not if it has the role `view`, a GET route, or
+ * `isReadOnly`. A few such calls do write, such as `joinHost`, which checks its own credential.
  */
 export function changesCluster(method: Method): boolean {
   const { role, http, isReadOnly } = callOf(method);

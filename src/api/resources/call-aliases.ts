@@ -28,8 +28,8 @@ export class CallAliases {
   }
 
   /**
-   * Replaces the ids in all texts of a reply by aliases. Ids that occur in the request stay, because the
-   * caller knows them.
+   * Replaces the ids of existing functions' calls in all texts of a reply by aliases. Ids that occur in the
+   * request stay, because the caller knows them.
    */
   hide<Value>(reply: Value, request: unknown): Value {
     let asked: string | undefined;

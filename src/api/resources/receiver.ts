@@ -59,8 +59,8 @@ function parseUrl(text: string): URL {
 }
 
 /**
- * Chooses the format of the messages: the requested one, else the one that the URL suggests, else the stored
- * one.
+ * Chooses the format of the messages. With `heartbeatMs` it is `heartbeat`. Otherwise it is the requested
+ * one, else the one that the URL suggests, else the stored one, else `json`.
  */
 function formatOf(
   { format, afterMs, heartbeatMs }: Request,

@@ -1,10 +1,10 @@
 /**
- * Records each successful call that changes something in the audit list. service.ts runs the handlers of such
+ * Records successful calls that change something in the audit list. service.ts runs the handlers of such
  * calls through this file. The row is derived from the call's name and request, and the call's record may
- * refine it with `audit` (call.ts).
+ * refine it or leave it out with `audit` (call.ts).
  *
  * The row of a mutation is prepared before the handler runs, so that its command carries the row into the
- * log. For other calls, the row is added afterwards.
+ * log. For other calls, and for mutations with `isRepeated`, the row is added afterwards.
  *
  * The audit list is the cluster's record of who changed what. A mutation is a call with a request id, and its
  * command is the entry that it writes to Raft's log.

@@ -57,8 +57,8 @@ export interface HttpServerOptions {
   readonly port: number;
   readonly tokens: AccessTokens;
   /**
-   * The replica's TLS identity. With it, every caller but a health probe needs a certificate, unless
-   * `servesAnonymous` is set.
+   * The replica's TLS identity. With it, every request but a health probe or a dashboard's CORS preflight
+   * needs a certificate, unless `servesAnonymous` is set.
    */
   readonly identity?: Identity | undefined;
   /** Whether callers without a certificate are served, as with `clientCertificates: optional`. */

@@ -2,7 +2,7 @@
  * Sends one function's document, the set of its keys, to the cluster, which is called registering it. `put`
  * in put-functions.ts calls this. If the function has a release command, such as a migration, the cluster
  * runs that first, and its output is printed here. After the registration, the command line waits until the
- * function's background processes run.
+ * function's background processes run, unless `--no-wait` is given.
  */
 import { systemClock } from '../../os/clock.ts';
 import {

@@ -1,7 +1,7 @@
 /**
  * Prints the outcome of `baton deploy`: notices, hints, and the addresses of each function. This is the last
  * stage (stages.ts). If the deployment has started a canary, which moves the traffic in steps, the command
- * follows that to its end.
+ * follows that to its end, unless `--no-wait` is given.
  */
 import { basename } from 'node:path';
 import type { PutFunctionReply } from '../../api/client/client.ts';

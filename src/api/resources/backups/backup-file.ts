@@ -130,8 +130,9 @@ export interface BackupContents {
   /** The entries of the audit list, in their order. */
   readonly audit: Extent[];
   /**
-   * The entry of the data keys, which encrypt the secrets. They are themselves encrypted, and `needs` has the
-   * ids of the keys that decrypt them. It is undefined if there are no secrets.
+   * The entry of the data keys, which encrypt the secrets and the private parts of other entries. They are
+   * themselves encrypted, and `needs` has the ids of the keys that decrypt them. It is undefined if the
+   * backup has no data keys.
    */
   dataKeys: { readonly entry: Extent; readonly needs: readonly string[] } | undefined;
   /**

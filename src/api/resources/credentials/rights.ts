@@ -1,7 +1,8 @@
 /**
  * Checks the rights of an API token (docs/operate/users.md#tokens). Its role decides which calls it may make,
  * and service.ts checks that before each handler. Its prefix limits it to functions whose names begin with
- * that, and each handler applies it, usually with `reachedName`.
+ * that, although the prefix `shop-` does not cover `shop--next`, which belongs to `shop`. The handlers apply
+ * the prefix, usually with `reachedName`.
  */
 import { hasRole, reaches, type ApiToken, type Role } from '../../../core/model/cluster/token.ts';
 import { BatonError } from '../../../lib/errors.ts';

@@ -6,7 +6,8 @@
 import { REVISION_KEYS } from '../../../core/model/functions/revision-keys.ts';
 
 /**
- * The short forms, each with the path of the key that it stands for. A short form's value must have a unit.
+ * The short forms, each with the path of the key that it stands for. A short form's value must have a unit,
+ * unless it is 0 or a number of CPUs.
  */
 export const SHORT_KEYS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   REVISION_KEYS.flatMap(({ name, short = {} }) =>

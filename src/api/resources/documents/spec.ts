@@ -47,7 +47,10 @@ export interface DeploymentKeys {
   readonly tag?: string;
 }
 
-/** A function document with all defaults filled in. */
+/**
+ * A function document with the defaults that the parser fills in. Optional keys, such as `port`, may be
+ * absent.
+ */
 export type FunctionDocument = { readonly name: string } & DeploymentKeys &
   FunctionSettings &
   Written<FunctionSpec['sandbox']> &
@@ -302,8 +305,8 @@ function secretsProblemOf({ secrets = [], env }: ParsedKeys): Problem | undefine
 }
 
 /**
- * Converts a specification back to a document. It is the inverse of {@link parseFunctionDocument}, so the
- * output of `get -o yaml` can be applied again.
+ * Converts a specification back to a document that {@link parseFunctionDocument} accepts, so the output of
+ * `get -o yaml` can be applied again.
  */
 export function toFunctionDocument(
   of: Pick<FunctionDeployment, 'name' | 'spec'> &

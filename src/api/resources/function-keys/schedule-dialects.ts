@@ -46,8 +46,8 @@ export function translated(written: unknown): unknown {
 }
 
 /**
- * Translates EventBridge's `cron(…)` and Quartz's seven fields, if their year is `*`. Other patterns only get
- * their ranges completed.
+ * Translates EventBridge's `cron(…)` and Quartz's seven fields if their year is `*`, and otherwise leaves
+ * them as they are. Patterns of neither form only get their ranges completed.
  */
 function patternOf(text: string): string {
   const wrapped = /^cron\( ?(.*?) ?\)$/i.exec(text)?.[1];

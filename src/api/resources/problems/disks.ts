@@ -10,7 +10,10 @@ import type { Processes } from '../views/certificate-views.ts';
 const MAX_DISKS = 20;
 const MAX_PROCESSES = 20;
 
-/** Returns the disks, with the fullest first. A file system is identified by its host and its size. */
+/**
+ * Returns up to `MAX_DISKS` disks, with the fullest first. A file system is identified by its host and its
+ * size.
+ */
 export function disksOf(replicas: readonly api.Replica[], others: Processes | undefined): api.Disk[] {
   const workers = (others?.workers ?? []).filter(({ state }) => state === 'alive');
   const disks = new Map<string, { host: string; processes: string[]; use: DiskUse }>();

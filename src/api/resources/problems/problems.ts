@@ -47,8 +47,8 @@ export interface ProblemFacts {
   readonly ofMemory?: readonly api.Problem[];
   readonly ofProcesses?: readonly api.Problem[];
   /**
-   * The problems of HTTPS. They are undefined if the cluster has no certificates for callers. A data plane
-   * that cannot open its public port is then no problem.
+   * The problems of HTTPS. They are undefined if there is no leader, or if the cluster neither has nor
+   * requests certificates for callers. A data plane that cannot open its public port is then no problem.
    */
   readonly ofHttps?: readonly api.Problem[] | undefined;
   /**
@@ -60,7 +60,10 @@ export interface ProblemFacts {
   readonly mayShow: (functionName: string) => boolean;
 }
 
-/** Returns the problems, with the critical ones first, and the median of the processes' clocks. */
+/**
+ * Returns up to `MAX_PROBLEMS` problems, with the critical ones first, and the median of the processes'
+ * clocks.
+ */
 export function findProblems(facts: ProblemFacts): Pick<api.ClusterStatus, 'problems' | 'wallMs'> {
   const all = reportersOf(facts);
   const wallMs = all.map((one) => one.wallMs).sort((a, b) => a - b)[Math.floor((all.length - 1) / 2)];
@@ -149,7 +152,10 @@ function clockProblems(all: readonly Reporter[], usualMs: number): api.Problem[]
   });
 }
 
-/** Returns the problems for the reported faults. Processes that report the same fault share one problem. */
+/**
+ * Returns the problems for the reported faults. Processes that report the same fault share one problem,
+ * unless it is about a disk or a port.
+ */
 function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Problem[] {
   const byId = new Map(all.map((one) => [one.id, one]));
   const reported = all.flatMap(({ id, host, faults }) => faults.map((fault) => ({ id, host, ...fault })));

@@ -99,9 +99,9 @@ function publicPort(dataPlanes: readonly DataPlaneRow[], scheme: keyof PublicPor
 }
 
 /**
- * Returns a route's URL, or an empty text if no data plane is live. It has the public port if the host has or
- * will get a certificate, or if the route is for plain HTTP. Otherwise it has the port of a data plane's base
- * URL.
+ * Returns a route's URL, or an empty text if no data plane is live. If the host has or will get a
+ * certificate, or the route is for plain HTTP, the URL has the public port, provided that a data plane
+ * listens on one. Otherwise it has the port of a data plane's base URL.
  */
 export function urlOfRoute(route: HostRoute, table: Table, dataPlanes: readonly DataPlaneRow[]): string {
   const { host, isHttp } = splitRoute(route);

@@ -46,7 +46,7 @@ export interface Imported {
 
 /**
  * The settings about callers and HTTP. A flag for one of them applies to the project's address, and not to
- * the handlers behind it.
+ * the handlers behind it, unless `--name` selects one member. `appliesTo` also gives it to further gateways.
  */
 const OF_ADDRESS = new Set<string>(
   settingsWithEffect('restricts-callers', 'restricts-requests', 'shapes-http'),
@@ -67,8 +67,9 @@ export function lambdaFileAt(path: string | undefined): string | undefined {
 /**
  * Describes the functions of the Lambda project at a path.
  *
- * A directory is still deployed as one function if flags choose its code, if it was deployed that way before,
- * or if it has an application of its own. The path of the file itself always selects the project.
+ * A directory that is not deployed as a project yet is still deployed as one function if flags choose its
+ * code, if it was deployed that way before, or if it has an application of its own. The path of the file
+ * itself always selects the project.
  * @param lookUp undefined if the functions are for `baton dev`
  * @returns undefined if the path is not to be deployed as a Lambda project
  * @throws BatonError `invalid-argument`

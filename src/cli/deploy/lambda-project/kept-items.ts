@@ -4,8 +4,8 @@
  *
  * An item is unknown if baton cannot determine its value from the project's file. The deployed item that
  * corresponds to it should stay, but items have no names by which they could be matched. So the candidates
- * are the deployed items that equal no known one. Each deployment records its candidates, so that the next
- * can distinguish them from items that the file has since changed or removed.
+ * are the deployed items that equal no known one. A deployment with both known and unknown items records its
+ * candidates, so that the next can distinguish them from items that the file has since changed or removed.
  */
 import type { UnknownItems } from '../../../lib/formats.ts';
 

@@ -122,9 +122,10 @@ function withRoutes(
     cors: UNKNOWN_CORS,
     unread: [],
   }));
-  // While an unknown route is in the list, other routes are closed, because requests that are meant for it
-  // could reach them. That is unnecessary if no unknown route is protected, and each has a deployed route in
-  // its place. The unknown routes are then dropped.
+  // While a route with an unknown path is in the list, layout.ts protects the routes that its requests could
+  // reach: those with a wildcard or a parameter, or all if the unknown route is protected. That is
+  // unnecessary if no unknown route is protected, and each has a deployed route in its place. The unknown
+  // routes are then dropped.
   const isServed = !isProtected && kept.length === countOf(declared);
   return [...declared.filter((one) => !isServed || one.undetermined === undefined), ...added];
 }

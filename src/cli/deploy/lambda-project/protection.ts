@@ -4,11 +4,12 @@
  *
  * A route is protected if the project's file restricts its callers, for example with an authorizer. A public
  * function responds to such a route with 403, unless the user has opened it (`isOpenedBy`). Earlier revisions
- * may lack a protection, so a project with a protected route also gets `oldRevisions=internal`.
+ * may lack a protection, so a project with a protected route also gets `oldRevisions=internal`, unless the
+ * user has changed that.
  *
  * A `Member` is one function of the project: a handler, or a gateway that passes requests to handlers. The
- * project's address is the member that has the project's name. A member's `reach` is `open` if it has an
- * open route, `gateway` if a gateway serves its routes, and otherwise `closed`.
+ * project's address is the member that has the project's name. A member's `reach` is `gateway` if callers
+ * reach it through a gateway, else `open` if it has an open route, and otherwise `closed`.
  */
 import type { LambdaRoute, ProjectFacts } from '../../../lib/formats.ts';
 import type { Member } from '../../../packaging/lambda-projects/layout.ts';
@@ -96,8 +97,8 @@ export function accessFacts(
 }
 
 /**
- * Whether anonymous callers may use the protected routes. They may only at an address that has no open
- * routes, and that the user has made public.
+ * Whether anonymous callers may use the protected routes. They may only at a member that has no open routes,
+ * and that is public by the user's choice, or at a handler behind a project's address of that kind.
  */
 function isOpenedBy({ routes, reach }: Member, protection: Protection, mode: string): boolean {
   const { changes, existing, members, project, projectAccess } = protection;

@@ -55,8 +55,8 @@ export function removalsOf(one: Layered, planned: Document): readonly Removal[] 
   const removals = [...leaves, ...whole].flatMap(([key, value]): readonly Removal[] => {
     if (isOfCode(key) || DERIVED.test(key) || unset.includes(key)) return [];
     if (LISTS.has(key)) return missingItems(value, after.get(key)).map((item) => ({ key, value: item }));
-    // The cluster fills in a default for each of `FILLED_KEYS`, so `after` cannot show that one was removed.
-    // Such a key stays only if a source, such as the file or a flag, still sets it.
+    // The cluster fills in a default for most of `FILLED_KEYS`, so `after` cannot show that one was removed.
+    // A key of that list stays only if a source, such as the file or a flag, still sets it.
     const stays = FILLED_KEYS.some((filled) => filled === key) ? one.merged.sources.has(key) : after.has(key);
     return stays ? [] : [keyOf(key) === 'env' ? { key } : { key, value }];
   });

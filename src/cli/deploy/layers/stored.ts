@@ -19,7 +19,9 @@ import { changedSettings } from '../project/settings.ts';
 import { changeOf, relabeled, withKeys, type Document, type Draft } from './draft.ts';
 
 export interface Stored {
-  /** The function's document, with all defaults filled in. */
+  /**
+   * The function's document as the cluster returns it, including the defaults that the cluster has filled in.
+   */
   readonly settings: Document;
   /** The filled keys that the user set. It is undefined if the revision has no such list. */
   readonly setKeys?: readonly string[] | undefined;

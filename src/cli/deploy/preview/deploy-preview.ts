@@ -216,8 +216,8 @@ function withAskedCommands(
 }
 
 /**
- * Reads the functions to deploy, and all functions of their project (`all`). Variables from flags apply to
- * every function. Those that the project lists as secrets become secrets (`values`).
+ * Reads the functions to deploy, and all functions of their project (`all`). With a baton.yaml, variables
+ * from flags apply to every function, and those that the file lists as secrets become secrets (`values`).
  */
 async function describe(
   context: Context,

@@ -1,6 +1,7 @@
 /**
- * Finds and reads the `.env` files beside a function. `baton dev` sets their variables (dev-plan.ts). `baton
- * deploy` does not, and only prints a hint with the names of those that are not set (report.ts).
+ * Finds and reads the `.env` files beside a function. `baton dev` sets their variables (dev-variables.ts).
+ * `baton deploy` does not, unless `envFile` or `--env-file` names the file. It prints a hint with the names
+ * of those that are not set (report.ts).
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';

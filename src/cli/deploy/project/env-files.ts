@@ -31,7 +31,9 @@ export interface FromEnvFiles {
    * preview's.
    */
   readonly envFiles?: readonly string[];
-  /** All variables in those files, including the listed secrets, which the document omits. */
+  /**
+   * All variables in those files, including those that the document omits because they are listed as secrets.
+   */
   readonly fileVariables?: Readonly<Record<string, string>>;
   /** The variables that the function gets from those files, and that are in single quotes there. */
   readonly literalVariables?: readonly string[];

@@ -1,7 +1,7 @@
 /**
- * Protects a function from being replaced unnoticed by one of the same name from another folder. Each
- * revision records its origin, the place from which it was deployed, and put-code.ts and put-functions.ts
- * compare that with the new origin before they deploy.
+ * Protects a function from being replaced unnoticed by one of the same name from another folder. A revision
+ * can record its origin, the place from which it was deployed, and put-code.ts and put-functions.ts compare
+ * that with the new origin before they deploy, unless `--yes` is given.
  */
 import { realpathSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
