@@ -14,7 +14,10 @@ import { limits } from '../lib/limits.ts';
 
 /** The period over which the rate of received data is measured. */
 const PERIOD_MS = 250;
-/** The connection's window is this many times the bytes of one period, which is about a second of data. */
+/**
+ * The connection's window widens to this many times the bytes of one period, which is about a second of data,
+ * but not beyond `limits.apiWindowBytes`.
+ */
 const PERIODS = 4;
 const SETTINGS = { initialWindowSize: limits.apiWindowBytes };
 
@@ -35,7 +38,9 @@ export function widenServerWindows(grpc: Server): void {
   });
 }
 
-/** A channel with this option gets the windows above. grpc-js has an option only for a fixed window. */
+/**
+ * A channel with this option set to 1 gets the windows above. grpc-js has an option only for a fixed window.
+ */
 export const WIDENING_WINDOWS = 'baton.widening_windows';
 
 // No public interface leads to a client's session, so this wraps the internal method that opens it.

@@ -39,8 +39,8 @@ export interface Restored {
  * Checks that the backup fits the cluster, and then restores all of it.
  * @param onProgress is called with the numbers of functions done, of bytes uploaded and, at the end, of
  * callers' keys done
- * @throws BatonError `already-exists`, before anything is changed, if the cluster has an object that
- * conflicts with the backup; `not-found` if it lacks the key of the secrets
+ * @throws BatonError `already-exists`, before anything is changed, if the cluster has a function, quota,
+ * token or secret that conflicts with the backup; `not-found` if it lacks the key of the secrets
  */
 export async function restoreBackup(
   client: Pick<ApiClient, 'call' | 'upload' | 'restore'>,
@@ -84,7 +84,8 @@ export async function restoreBackup(
     onProgress(++done, bytes);
   };
 
-  // Objects whose names the cluster already has come first, because they are only compared.
+  // The functions, quotas, tokens and secrets that the cluster already has come first, because they are only
+  // compared.
   await inParallel([...old], restoreFunction);
   const oldQuotas = quotas.size === 0 ? [] : (await client.call('listQuotas', {})).rows;
   const restoreQuota = async (prefix: string): Promise<void> => {

@@ -89,19 +89,25 @@ function previewRoute(route: HostRoute, preview: string): HostRoute {
     : { ...route, route: inPreview(route.route, preview) };
 }
 
-/** The keys whose texts may name a host. `cors` is handled separately, at the end of `withMovedHosts`. */
+/**
+ * The keys in whose texts hosts are replaced. `cors` is handled separately, at the end of `withMovedHosts`.
+ */
 const WITH_HOSTS = ['env', 'command', 'args', 'build', 'jwt', 'release', 'processes'] as const;
 
 export interface MovedDocument {
   readonly document: Document;
   /** The keys that have changed, such as `env.API_URL`. */
   readonly moved: readonly string[];
-  /** The hosts of production that a key still names. */
+  /**
+   * The hosts of production that a key of `WITH_HOSTS` still names, except in the keys that the user has set
+   * for the preview.
+   */
   readonly left: readonly { readonly key: string; readonly host: string }[];
 }
 
 /**
- * Replaces production's hosts by the preview's in the texts of a document as it was written.
+ * Replaces production's hosts by the preview's in a document as it was written: in the keys of `WITH_HOSTS`,
+ * and in `cors.origins`.
  * @param literal the keys that the user has set for the preview, which stay as they are
  */
 export function withMovedHosts(

@@ -4,8 +4,9 @@
  * a project beside production. preview-document.ts applies this to the keys of a function.
  *
  * A route is a host name, optionally with a path, that leads to a function. A URL stays as it is if no route
- * of the project serves its path, and it does not call one of the project's functions by name. If an origin
- * in `cors.origins` would thus still lead to production, it stays, and the preview's form of it is added.
+ * of the project serves its path or one below it, and it does not call one of the project's functions by
+ * name. If an origin in `cors.origins` would thus still lead to production, it stays, and the preview's form
+ * of it is added.
  */
 import { domainToASCII } from 'node:url';
 import { joinAddress } from '../../core/model/functions/address.ts';
@@ -67,8 +68,8 @@ export const inPreview = (pattern: string, preview: string): string =>
   pattern.replace(/^(\*\.)?/, `$1${preview}.`);
 
 /**
- * Returns every host whose routes can matter for the texts in this value. Most of the results are ordinary
- * words.
+ * Returns the possible hosts in the texts of this value, each with the wildcard that would cover it. Most of
+ * the results are ordinary words. Encoded URLs are not decoded.
  */
 export function hostsIn(value: unknown): string[] {
   if (typeof value === 'object') return Object.values(value ?? {}).flatMap(hostsIn);
@@ -114,7 +115,8 @@ export class PreviewHosts {
   }
 
   /**
-   * Returns the hosts in the text that lead to a route of production, except those in `HostFacts.verbatim`.
+   * Returns the hosts in the text that have a route of production. It leaves out those in
+   * `HostFacts.verbatim`, the preview's own, and those whose scheme cannot lead to a data plane.
    */
   ofProduction(text: string): string[] {
     const hosts = [...text.matchAll(MENTION)].flatMap(({ groups = {} }) =>

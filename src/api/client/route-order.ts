@@ -24,7 +24,8 @@ const patternsOf = (routes: unknown): readonly string[] =>
 const nameOf = ({ document }: Item): string => String(document['name']);
 
 /**
- * Returns the items with each giver before its taker. Otherwise their order stays.
+ * Returns the items with each giver before its taker, unless routes move in a circle. Otherwise their order
+ * stays.
  * @throws BatonError `invalid-argument` if two of the functions list one route
  */
 export async function inRouteOrder<T extends Item>(

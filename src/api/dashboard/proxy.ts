@@ -97,7 +97,10 @@ function send(client: ApiClient, method: Method, message: never): Promise<unknow
     : client.page(method as UnaryMethod, message);
 }
 
-/** Whether the proxy passes a call on: one of `ACTIONS`, or a read that is not a stream. */
+/**
+ * Whether the proxy passes a call on: one of `ACTIONS`, or one that needs only the role `view` and is not a
+ * stream.
+ */
 function isOffered(method: Method): boolean {
   return ACTIONS.has(method) || (callOf(method).role === 'view' && !BatonService[method].responseStream);
 }

@@ -314,8 +314,8 @@ function thisReplica({ backend, options }: CallContext): api.Replica {
 }
 
 /**
- * Asks a replica for its state. Whether it votes is taken from this replica's list of members. A learner, a
- * new replica that does not vote yet, may not have the log entry that added or promoted it.
+ * Asks a replica for its state. Whether it is a learner, a new replica that does not vote yet, is taken from
+ * this replica's list of members. The learner itself may not have the log entry that added or promoted it.
  * @param isSilent whether it does not respond to Raft, so that the status waits only briefly for it
  */
 async function replicaAt(member: MemberView, context: CallContext, isSilent: boolean): Promise<api.Replica> {

@@ -9,8 +9,8 @@ import { invalidField } from '../resources/invalid.ts';
 
 const EVERY_MS = 250;
 /**
- * The longest time without a page. Proxies close silent connections, and a client needs to detect a lost
- * replica.
+ * After this time without a page, the next one is sent even if it has no news. Proxies close silent
+ * connections, and a client needs to detect a lost replica.
  */
 const KEEP_ALIVE_MS = 15_000;
 

@@ -39,7 +39,7 @@ export function text(description: string): Parameter<string> {
 
 /**
  * Declares a parameter that may occur several times.
- * @param name its name in the query, which is singular, unlike the field's
+ * @param name its name in the query, which is usually the singular of the field's
  */
 export function repeated<Item>(
   name: string,

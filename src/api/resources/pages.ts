@@ -1,6 +1,6 @@
 /**
  * Divides the API's lists into pages for its handlers, and joins the pages again for clients. A page token is
- * the key of the last row sent, so it stays valid when rows come and go, and under another leader.
+ * the highest key of the rows sent, so it stays valid when rows come and go, and under another leader.
  */
 import { limits } from '../../lib/limits.ts';
 

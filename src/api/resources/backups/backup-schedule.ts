@@ -104,8 +104,8 @@ export function parseSchedule(request: ScheduleRequest): NewSchedule {
 
 /**
  * Fills the omitted fields of a request from the stored schedule. The client marks an endpoint or a region
- * that the user did not give (`endpointIsDefault`, `regionIsDefault`). Such a value is ignored while the
- * bucket stays the same.
+ * that the user did not give (`endpointIsDefault`, `regionIsDefault`). Such an endpoint is ignored while the
+ * bucket stays the same, and such a region while the endpoint does too.
  */
 export function withStored(request: ScheduleRequest, stored: NewSchedule | undefined): ScheduleRequest {
   if (stored === undefined) return request;

@@ -60,8 +60,8 @@ export function demandOnlySettings({ settings, oldRevisions }: api.FunctionDocum
 }
 
 /**
- * Validates a document as it was written, and converts it to a message. That has only the written keys,
- * because the leader adds the defaults.
+ * Validates a document as it was written, and converts it to a message. The defaults of a revision's keys are
+ * not filled in, because the leader adds them.
  * @throws BatonError as the parser does
  */
 export function writtenToWire(written: unknown): api.FunctionDocument {

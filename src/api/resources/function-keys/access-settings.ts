@@ -113,7 +113,10 @@ export const jwt: z.ZodType<JwtRule> = z
     message: 'write the URL of the issuer, or also set jwksUrl',
   });
 
-/** Returns the origin as a browser serializes it, or undefined if the text is not an origin. */
+/**
+ * Returns the origin as a browser serializes it, or undefined if the text is not an origin. It also accepts
+ * `*`, and `*.` before the host.
+ */
 function originOf(text: string): string | undefined {
   if (text === '*') return text;
   const [, scheme, wildcard = '', authority] =

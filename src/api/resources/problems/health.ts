@@ -35,7 +35,7 @@ export interface Problem {
   /** The kind of problem. Together with `subject`, it identifies the problem while its text changes. */
   readonly kind: string;
   readonly subject?: string | undefined;
-  /** The tone is `bad` if deployments or calls fail, or data is at risk. */
+  /** The tone is `bad` for the severe problems, such as a missing leader or data at risk. */
   readonly tone: 'warning' | 'bad';
   readonly text: string;
   readonly hint: string;
@@ -314,7 +314,10 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
 export const healthOf = ([worst]: readonly Problem[]): 'healthy' | 'degraded' | 'unhealthy' =>
   worst === undefined ? 'healthy' : worst.tone === 'bad' ? 'unhealthy' : 'degraded';
 
-/** Returns the problems that no row of a process shows: those of the queue, disks, clocks and connections. */
+/**
+ * Returns the problems that the reply itself lists, such as those of disks and connections. It adds those of
+ * the queue, and of the difference between the cluster's clock and the reader's.
+ */
 export function checkProblems({ queue, problems, wallMs }: ClusterStatus, nowMs: number): readonly Problem[] {
   const found = problems.map(fromReply);
   if (queue?.isProblem === true) {
