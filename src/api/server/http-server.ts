@@ -178,7 +178,8 @@ export class HttpServer {
     const secret = isAnonymous
       ? demandNamed(authorization, tokens)
       : demandApi(authorization, tokens, this.#backend.tokens);
-    // A token with a prefix gets only the metrics of the functions whose names begin with that.
+    // With a token that has a prefix, the metrics of functions are limited to those whose names begin with
+    // it.
     const prefix = secret === undefined ? '' : (await this.#service.identify(secret)).prefix;
     if (isRead && path === '/metrics') {
       const text =

@@ -9,7 +9,10 @@ import { invalidField } from '../resources/invalid.ts';
 
 const MIB = 1_048_576;
 
-/** Responds with 408 and closes the connection unless the whole request arrives in time. */
+/**
+ * Closes the connection unless the whole request arrives in time. If no response has begun by then, it first
+ * responds with 408.
+ */
 export function requestDeadline(request: IncomingMessage, response: ServerResponse): NodeJS.Timeout {
   const deadline = setTimeout(() => {
     if (request.complete) return;

@@ -24,7 +24,7 @@ export interface EnableRequest extends AcmeOptions {
 
 export interface CertificatesChanged {
   readonly removed: readonly Certificate[];
-  /** The live data planes that have not confirmed the change in time. */
+  /** The live data planes with public ports that have not confirmed the change in time. */
   readonly laggards: readonly string[];
   /** The data planes that are not reporting to the leader. */
   readonly silent: readonly string[];

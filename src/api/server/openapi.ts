@@ -27,7 +27,7 @@ const ERROR = {
 
 /**
  * Returns a route's id, which by default is the name of its call. If several routes make one call, the last
- * part of the path distinguishes them.
+ * part of the path is the id, unless that part is a parameter.
  */
 function operationId({ calls, path, operation: named }: Route): string {
   if (named !== undefined) return named;

@@ -20,7 +20,7 @@ export interface RequestPage {
   readonly cursors: readonly RequestCursor[];
   /** The ids of the data planes that did not respond. */
   readonly unanswered: readonly string[];
-  /** Whether more records matched than the query's limit. */
+  /** Whether matching records were left out, because of the query's limit or the size of a page. */
   readonly truncated: boolean;
   /** The time since which all responding data planes have complete records, or 0 if that is unknown. */
   readonly completeSinceMs: number;

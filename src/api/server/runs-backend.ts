@@ -42,8 +42,8 @@ export interface RunsBackend {
   /** Lists the commands of one function, or without `name` of all. */
   list(name: FunctionName | undefined): Promise<readonly RunRow[]>;
   /**
-   * Stops a command, and returns its row. If this leader has no row because an earlier leader lost the
-   * command, only the name of its function is returned.
+   * Stops a command, and returns its row. With `isForced`, a release command whose worker is lost is recorded
+   * as ended. If this leader has no row for that command, only the name of its function is returned.
    */
   stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName>;
   /** Replaces a function's sandboxes, and returns their number. */

@@ -53,7 +53,10 @@ export interface ScheduleBackend {
   state(): api.BackupState;
   problems(): api.Problem[];
   list(): Promise<api.ListBackupsReply>;
-  /** Stores the schedule once its first backup is verified. Omitted fields keep their stored values. */
+  /**
+   * Stores the schedule once its first backup is verified. Omitted fields keep their stored values, but the
+   * credentials do so only if the endpoint stays the same.
+   */
   enable(request: api.EnableBackupsRequest, change: UpkeepChange): Promise<api.RunBackupReply>;
   run(change: UpkeepChange): Promise<api.RunBackupReply>;
   /** Makes a backup, and resumes a schedule that a restore has left paused. */

@@ -27,7 +27,10 @@ interface Remedy {
   readonly isIn: (document: Document) => boolean;
 }
 
-/** Sends a document with `put`, and once more with a remedy if the program listened on another port. */
+/**
+ * Sends a document with `put`. If the program listened on another port, the document may be sent once more
+ * with a remedy. The comments below name the cases in which it is not.
+ */
 export async function withObservedPort(
   context: Context,
   client: ApiClient,

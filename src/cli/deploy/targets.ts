@@ -68,7 +68,7 @@ export async function describeTarget(
 
 /**
  * Returns the stages that package and register the functions of a file. After the deployment, they name the
- * deployed functions that the file no longer describes.
+ * deployed functions that the file no longer describes. For a baton.yaml, they do so only without `--name`.
  */
 export function projectTarget(
   context: Context,
@@ -114,7 +114,7 @@ function single(name: string, path: string | undefined, overrides: Overrides): D
   return { document, layers: { flags: changes, identity }, path, base: undefined, where: '', buildKeys };
 }
 
-/** Refuses a path, and the flags for builds and Procfiles, beside `--image`. */
+/** Refuses a path, and the flags that ask for a build or a Procfile, beside `--image`. */
 function demandOnlyImage(path: string | undefined, overrides: Overrides, flags: DeployFlags): void {
   if (flags.dockerfile === true || overrides.buildKeys?.build || flags.buildSecret)
     throw usage(

@@ -30,8 +30,8 @@ export function isOfCode(path: string): boolean {
 }
 
 /**
- * Returns the source of each key by its path, such as `max` or `env.TABLE`. If the source is a file, it is
- * given as that file's name.
+ * Returns the source of each key by its path, such as `max` or `env.TABLE`, except for the keys that describe
+ * the code. If the source is a file, it is given as that file's name.
  */
 export function shownSources(one: Layered): Readonly<Record<string, string>> {
   const file = basename(one.file ?? 'file');
@@ -43,8 +43,8 @@ export function shownSources(one: Layered): Readonly<Record<string, string>> {
 }
 
 /**
- * Returns one line for each key whose source is not the default. A variable's value is not shown, because it
- * may be a password.
+ * Returns one line for each key of `shownSources` whose source is not the default. A variable's value is not
+ * shown, because it may be a password.
  */
 export function sourceLines(one: Layered): readonly string[] {
   const values = leavesOf(afterDeployment(one).document);

@@ -27,8 +27,8 @@ export type EnvFileReading = 'values' | 'names' | 'nothing';
 /** The fields that the key `envFile` adds to a function's description. */
 export interface FromEnvFiles {
   /**
-   * The absolute paths of the files that the key names. The document has their variables, unless it is a
-   * preview's.
+   * The absolute paths of the files that the key names. The document has their variables only if their
+   * `values` were read, so not for a preview or under `baton dev`.
    */
   readonly envFiles?: readonly string[];
   /**

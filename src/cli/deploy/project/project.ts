@@ -121,7 +121,7 @@ export function withSettingFiles(described: Described, files: readonly string[] 
 
 /**
  * Returns the names of the functions that were deployed from the project's directory, and that its file no
- * longer describes.
+ * longer describes. Previews, which are temporary copies of functions, are left out.
  */
 export async function undescribed(
   client: ApiClient,

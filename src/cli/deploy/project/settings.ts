@@ -40,7 +40,8 @@ export interface Change {
 }
 
 /**
- * The keys that `--set` refuses because other flags and arguments set them, each with the hint for its error.
+ * The keys that `--set` refuses because they come from elsewhere, such as another flag or the path, each with
+ * the hint for its error.
  */
 const DERIVED: Readonly<Record<string, string>> = {
   name: 'use --name',
