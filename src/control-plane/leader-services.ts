@@ -1,6 +1,6 @@
 /**
- * All work that only the leader does. Each term gets new services: they start and see commands in this order,
- * and stop in reverse.
+ * Lists the services that only the leader runs. Each term gets new ones: they start and see commands in this
+ * order, and stop in reverse.
  *
  * To add a service (access/events.ts is a short example, and hosts/driver.ts one with a timer):
  *

@@ -1,7 +1,7 @@
 /**
  * The checks that a replica runs on itself for `baton status`. It must be able to read its key files, and the
- * files that it needs to connect to sources, the NATS servers whose streams trigger functions. Only a leader
- * needs those files, but a follower checks them too, because it may lead next.
+ * files that it needs to connect to sources, the NATS servers whose streams trigger functions. It is mainly
+ * the leader that uses those files, but a follower checks them too, because it may lead next.
  */
 import type { MetadataState } from '../core/metadata/metadata-state.ts';
 import { explain } from '../lib/errors.ts';
@@ -53,7 +53,7 @@ export function checkReplica(
 
 /**
  * Returns why the key file cannot decrypt the data keys, which are in the replicated state and encrypt the
- * secrets. Returns undefined if it can.
+ * secrets. Returns undefined if it has the keys for them, or if the replica has no `cipher` port.
  */
 export function secretsKeyFault({ tables }: MetadataState, { cipher }: Ports): string | undefined {
   const { dataKeys } = tables.secrets;

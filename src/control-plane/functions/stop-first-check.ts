@@ -1,8 +1,8 @@
 /**
  * Refuses deployments and changes of traffic that conflict with `stopFirst`. A revision with that key has one
- * sandbox, which exits before the next starts, so it cannot share the traffic with another revision. The key
- * is derived, instead of set by the user, for a function that writes to a volume. deployment-checks.ts and
- * registrations.ts call these checks.
+ * sandbox, which exits before the next starts, so it cannot share the traffic with another revision. If the
+ * user has not set the key, it may be derived for a function that writes to a volume. deployment-checks.ts
+ * and registrations.ts call these checks.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import { nextNumber, revisionInUse } from '../../core/metadata/changes.ts';

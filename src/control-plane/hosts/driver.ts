@@ -127,7 +127,10 @@ export class HostsDriver implements LeaderService {
     this.#tickAfter(isBusy ? TICK_MS.busy : TICK_MS.resting);
   }
 
-  /** Takes the next step of each change, and returns whether one is in progress. */
+  /**
+   * Takes the next step of each change. Returns whether a join, a removal or a replacement of the authority
+   * is in progress.
+   */
   async #advanceAll(): Promise<boolean> {
     const term = this.term;
     const { table } = term;

@@ -11,8 +11,8 @@ import { ROOT } from '../../core/model/cluster/token.ts';
 import type { HostsTerm } from './term.ts';
 
 /**
- * Records which hosts are dead: neither their agent (the program that runs a host's processes), their worker
- * nor a data plane is live, although the leader's bus is up.
+ * Records which hosts other than the leader's own are dead: neither their agent (the program that runs a
+ * host's processes), their worker nor a data plane is live, although the leader's bus is up.
  */
 export function observeDeadHosts({ table, agents, leader, leadership, parts, dead }: HostsTerm): void {
   const nowMs = parts.clock.now();

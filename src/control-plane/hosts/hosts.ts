@@ -2,9 +2,9 @@
  * The part of the API's backend for the hosts that `baton host` manages (docs/internals/adr/0044-hosts.md).
  * Each host runs an agent, which authenticates with its host secret and fetches its configuration (sync.ts).
  *
- * A call commits the first edit of the replicated table of hosts, and driver.ts takes the further steps. The
- * table's confidential fields are sealed with the cluster key. A replica without that key refuses the calls,
- * and runs no driver.
+ * For a change of several steps, such as a join, the call commits the first edit of the replicated table of
+ * hosts, and driver.ts takes the further steps. The table's confidential fields are sealed with the cluster
+ * key. A replica without that key refuses most calls, and runs no driver.
  */
 import { newJoinToken, parseJoinToken } from '../../api/resources/credentials/join-token.ts';
 import { demandNoLaterExpiry } from '../../api/resources/credentials/rights.ts';

@@ -40,7 +40,10 @@ async function persistentlyLagging(term: HostsTerm): Promise<readonly string[]> 
   return lagging;
 }
 
-/** Returns false if the step fails for a reason that may pass. `not-leader` and bugs are thrown. */
+/**
+ * Returns false if the step fails with a `BatonError`, whose cause may pass. `not-leader` and other errors
+ * are thrown.
+ */
 function succeeds(step: Promise<unknown>): Promise<boolean> {
   return step.then(
     () => true,

@@ -33,8 +33,8 @@ interface Due {
 }
 
 /**
- * Shortens an agent's text, and replaces unprintable characters. The leader stores these texts, and
- * operators' terminals show some of them.
+ * Shortens an agent's text, and replaces all characters but printable ASCII. The leader stores these texts,
+ * and operators' terminals show some of them.
  */
 const plain = (text: string): string => text.slice(0, limits.agentReportChars).replaceAll(/[^ -~]/g, '?');
 

@@ -36,8 +36,8 @@ export function joinTokenView(token: JoinToken): api.JoinToken {
 }
 
 /**
- * Returns the state to show. A host is `unclaimed` while the table has no secret with which its agent could
- * authenticate.
+ * Returns the state to show. An active host is shown as `unclaimed` while the table has no secret with which
+ * its agent could authenticate.
  */
 export function stateOf(host: Host, wallMs: number): string {
   if (host.state !== 'active') return host.state;
@@ -74,9 +74,9 @@ export function hostView(host: Host, wallMs: number, term: HostsTerm | undefined
 }
 
 /**
- * Returns the problem of a host that runs on two machines, or whose agent (the program that runs its
- * processes) is silent. Nothing else shows that, because the processes of such a host may all report that
- * they are well.
+ * Returns the problem of a host that runs on two machines, or of an active host whose agent (the program that
+ * runs its processes) is silent. Nothing else shows that, because the processes of such a host may all report
+ * that they are well.
  */
 export function hostProblems(host: Host, { agents, parts: { clock } }: HostsTerm): api.Problem[] {
   const { address, number } = host;

@@ -1,6 +1,6 @@
 /**
  * Encrypts and decrypts the cluster's own secrets in the replicated state. They are the private keys of
- * certificates and of the ACME account, the URLs of receivers of alerts, and the key for the bucket of
+ * certificates, the keys of the ACME account, the URLs of receivers of alerts, and the key for the bucket of
  * backups. Like the secrets of functions, they are encrypted with data keys, which are stored in the
  * replicated state and protected by each replica's key file.
  */

@@ -1,7 +1,7 @@
 /**
  * Sets a worker's cordon, for the API and for the changes of hosts. A cordoned worker gets no new sandboxes,
- * and a drain also moves its present ones away. The worker itself stores its cordon, so the caller gets a
- * response only once the worker has reported the change.
+ * and a drain also moves its present ones away. The worker itself stores its cordon, so a call succeeds only
+ * once the worker has reported the change.
  */
 import type { Leader } from '../../core/leader/leader.ts';
 import type { DrainRow } from '../../core/leader/types.ts';

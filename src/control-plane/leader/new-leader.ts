@@ -10,7 +10,7 @@ import type { RaftDriver } from '../raft/raft-driver.ts';
 
 /**
  * How long a deployment waits for data planes to send traffic to its revision. If the new revision does not
- * start in that time, the previous one serves.
+ * start in that time, the previous one may serve in its place (fallback.ts).
  */
 export const FOLLOW_TIMEOUT_MS = 5_000;
 const SANDBOX_OFFSETS = 1_000_000;

@@ -42,7 +42,9 @@ export class Publisher implements LeaderService {
   #tickedMs = 0;
   #nextBeaconMs = 0;
   #resumedMs = 0;
-  /** The first sandbox that was created in this term, until its endpoint is published. */
+  /**
+   * The first sandbox that was created in this term, other than for a trial, until its endpoint is published.
+   */
   #firstCreated: SandboxId | undefined;
 
   constructor(term: Leadership, secrets: SecretDelivery) {

@@ -5,9 +5,9 @@
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 
 /**
- * A service is created for one term and never reused. All methods run in a turn of the replica's work loop,
- * which must stay short. So a pass over a table uses `Leadership.forEach`, which spreads it over several
- * turns.
+ * A service is created for one term and never reused. Its methods run in a turn of the replica's work loop
+ * (except `stop` when the replica itself stops), and a turn must stay short. So a pass over a table uses
+ * `Leadership.forEach`, which spreads it over several turns.
  */
 export interface LeaderService {
   /** Called when the first entry of the term is applied. */

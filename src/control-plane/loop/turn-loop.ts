@@ -16,7 +16,9 @@ export type Steps = Iterator<void, void>;
 
 export interface TurnLoopOptions {
   readonly sliceMs: number;
-  /** The most work that may wait in one queue. More is refused, as NATS would drop it. */
+  /**
+   * The most work that may wait in one queue of prompt or bulk work. More is refused, as NATS would drop it.
+   */
   readonly maxBulk: number;
   /** Called at the end of each turn, to send the messages that the turn has produced. */
   readonly endOfTurn: () => void;

@@ -10,8 +10,8 @@ import { limits } from '../../lib/limits.ts';
 import { notLeader } from '../leader/leadership.ts';
 
 /**
- * Returns the error, whose code is `unavailable` if the obstacle may end by itself. Advice after a dash is
- * for an operator who starts the replica by hand.
+ * Returns the error, whose code is `unavailable` while the previous change is not committed, or the new
+ * replica is not ready. Advice after a dash is for an operator who starts the replica by hand.
  */
 export function describeObstacle(
   { kind, id }: MembershipChange,

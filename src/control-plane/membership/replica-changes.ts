@@ -239,8 +239,9 @@ export class ReplicaChanges implements LeaderService {
   }
 
   /**
-   * Waits until Raft's core has no obstacle to the change, and calls `act` in that same turn. Only replicas
-   * that have responded after Raft's heartbeat round `round` count as live.
+   * Waits until Raft's core has no obstacle to the change, and calls `act` in that same turn. It throws if an
+   * obstacle cannot end, or lasts too long. Only replicas that have responded after Raft's heartbeat round
+   * `round` count as live.
    * @returns false if the change is committed already
    */
   async #untilPossible(change: MembershipChange, round: number, act: () => void): Promise<boolean> {

@@ -15,7 +15,9 @@ const COPY_TIMEOUT_MS = 30_000;
 
 export interface Spread {
   readonly self: ReplicaId;
-  /** The members that Raft has contact with and that have not lost their disk, this one included. */
+  /**
+   * The old and new voters that Raft has contact with and that have not lost their disk, this one included.
+   */
   readonly live: readonly MemberView[];
   /** The voters before the change. `after` has those after it. */
   readonly before: readonly ReplicaId[];

@@ -1,7 +1,7 @@
 /**
- * The leader's Prometheus series that have a label for a function or revision: sandboxes, memory, crashes and
- * failing requests. control-plane.ts renders them for /metrics. A cluster may have very many functions, so
- * the number of series is capped, and the work pauses between slices. The comments on the series' names are
+ * The leader's Prometheus series about the sandboxes, memory, crashes and failing requests of each function
+ * or revision. control-plane.ts renders them for /metrics. A cluster may have very many functions, so the
+ * number of series is capped, and the work pauses between slices. The comments on the series' names are
  * copied into docs/reference/metrics.md.
  */
 import type { RevisionUsage } from '../../core/leader/views/activity.ts';

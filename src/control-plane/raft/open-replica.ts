@@ -1,7 +1,7 @@
 /**
  * Opens a replica's data directory and creates its Raft core from it, when the Raft driver starts. Each start
  * gets a new incarnation, a number that identifies this run of the process. Its time is stored, and is higher
- * than that of any earlier start in this directory.
+ * than that of any earlier start in this directory, unless the directory was damaged and is created anew.
  */
 import { BatonError } from '../../lib/errors.ts';
 import type { ReplicaId } from '../../lib/ids.ts';

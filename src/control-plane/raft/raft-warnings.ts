@@ -1,11 +1,12 @@
 /**
- * Logs the conditions that keep a replica out of its cluster until an operator acts, once each:
+ * Logs the conditions that keep a replica out of its cluster until an operator acts. A condition is not
+ * logged again while it stays the same. These are the conditions:
  * - Another replica has a higher epoch.
  * - Another replica has other founders, the members with which the cluster began.
  * - The histories have diverged: two replicas have applied different entries.
  * - This replica was removed.
  *
- * The Raft driver calls it for each message and each change of the status.
+ * The Raft driver calls it for each message that it passes to the core, and each change of the status.
  */
 import { minorityRepair } from '../../api/resources/problems/replica-problems.ts';
 import { majorityOf, votersOf } from '../../core/raft/membership.ts';

@@ -1,7 +1,8 @@
 /**
- * Tests a change of secrets before secrets.ts stores it. Each revision with traffic or a tag gets a trial, in
+ * Tests a change of secrets before secrets.ts stores it. A revision with traffic or a tag gets a trial, in
  * which one sandbox starts with the new values. Revisions that `stopFirst` keeps from running beside the main
- * revision, the one with the most traffic, are left out.
+ * revision, the one with the most traffic, are left out. A trial may also be skipped, as when there is no
+ * room or a required secret is still unset.
  */
 import { isInUse, mainRevision, percentOf, type FunctionRecord } from '../../core/model/function.ts';
 import { excludeEachOther } from '../../core/model/functions/one-instance.ts';

@@ -1,9 +1,9 @@
 /**
  * Runs the release command of a deployment, such as a migration, for preparation.ts. Its effect cannot be
- * undone, so it runs at most once (start-once.ts), and only after the function's previous one has ended. It
- * also waits for the results of API commands that began later, because one of them may overtake the
- * deployment, which is then refused. Each step is committed under an id that derives from the deployment's
- * `releaseId`, so a retry finds how far it got.
+ * undone, so it runs at most once (start-once.ts), and only after the function's previous one has ended, or
+ * is lost and has timed out or was stopped by force. It also waits for the results of API commands that began
+ * later, because one of them may overtake the deployment, which is then refused. Each step is committed under
+ * an id that derives from the deployment's `releaseId`, so a retry finds how far it got.
  */
 import type { PutRequest } from '../../api/server/backend.ts';
 import type { ReleaseStart, StartedRun } from '../../api/server/runs-backend.ts';

@@ -125,7 +125,7 @@ function textOf(command: readonly string[]): string {
 /**
  * Returns the arguments to execute. As on Heroku, the name of one of the function's processes stands for that
  * process's command. If arguments follow and a program has the same name, as in `celery inspect`, the program
- * is run instead.
+ * is run instead. In an image, a name with arguments is always taken for a program.
  */
 function argvOfRun({ scaling, sandbox }: FunctionSpec, command: readonly string[]): readonly string[] {
   const [name, ...args] = command;

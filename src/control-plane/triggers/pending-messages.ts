@@ -1,10 +1,11 @@
 /**
- * Tracks the messages that a stream trigger has received and not yet enqueued as calls, for stream.ts, and
- * keeps their order (ADR 105). There is one set for each connection to the source, the NATS server that has
- * the stream.
+ * Tracks the messages that a stream trigger has received and not yet enqueued as calls, for stream.ts. It
+ * keeps their order for a function that runs one call at a time (ADR 105). There is one set for each
+ * connection to the source, the NATS server that has the stream.
  *
- * It is a message's turn when no earlier one is in this set, and none is missing. A missing message was
- * delivered elsewhere, as to a previous leader, and not acknowledged. The source delivers those again.
+ * It is a message's turn when no earlier one is in this set, and none is missing, or the wait for those has
+ * timed out. A missing message was delivered elsewhere, as to a previous leader, and not acknowledged. The
+ * source delivers those again.
  */
 import { sleep } from '../../lib/waiting.ts';
 import type { SourceMessage } from '../../ports/message-sources.ts';
