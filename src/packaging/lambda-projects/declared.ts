@@ -229,7 +229,8 @@ const CORS_KEYS = {
 export const UNKNOWN_CORS: DeclaredCors = { rule: {}, unknown: [...Object.keys(CORS_KEYS), 'credentials'] };
 
 /**
- * Reads a CORS rule, and returns undefined if CORS is off.
+ * Reads a CORS rule. Returns undefined if CORS is off, or if the rule names no origins and has no default for
+ * them.
  * @param origins the default of the allowed origins
  */
 export function corsOf(cors: Field, origins?: string): DeclaredCors | undefined {

@@ -109,7 +109,7 @@ export class Field {
     throw this.error('not a whole number', 'write it without a unit');
   }
 
-  /** Whether a key or a text at any depth matches, as it is written. */
+  /** Whether a key or a text at any depth matches. References below the field are not resolved for this. */
   mentions(pattern: RegExp): boolean {
     const matches = (tree: Tree): boolean =>
       (typeof tree.value === 'string' && pattern.test(tree.value)) ||

@@ -27,8 +27,8 @@ export interface Member {
   readonly routes: readonly LambdaRoute[];
   readonly cors: DeclaredCors | undefined;
   /**
-   * How callers reach the member. It is `open` if the file declares an open route at this address, `gateway`
-   * if they reach it through a gateway, and otherwise `closed`.
+   * How callers reach the member. It is `gateway` if they reach it through a gateway, `open` if this address
+   * has an open route that baton can serve, and otherwise `closed`.
    */
   readonly reach: 'open' | 'closed' | 'gateway';
   /** The gateway that serves the protected routes of this open address. */
@@ -212,8 +212,8 @@ function addressOf(declared: readonly DeclaredRoute[]): Pick<Member, 'routes' | 
 }
 
 /**
- * Returns the CORS rule of an address. It can have only one, which is that of the first route in the file
- * that has a rule.
+ * Returns the CORS rule of an address, which can have only one. Among the routes that baton can serve, the
+ * first rule with known origins counts, or else the first rule.
  */
 function corsOf(declared: readonly DeclaredRoute[], notices: string[]): DeclaredCors | undefined {
   const served = declared.filter((one) => !one.isUnsupported);

@@ -50,8 +50,8 @@ export function lambdaFileIn(directory: string): string | undefined {
 }
 
 /**
- * Returns all files in a directory that may have access rules. They include a serverless.yml in which no
- * provider is found.
+ * Returns a directory's SAM templates and serverless.yml files with the usual names, which may have access
+ * rules. They include a serverless.yml in which no provider is found.
  */
 export function lambdaFilesIn(directory: string): readonly string[] {
   return FILES.map((name) => join(directory, name)).filter((file) =>
@@ -109,7 +109,10 @@ export function loneHandlersIn(directory: string): readonly LoneHandler[] {
   }
 }
 
-/** Names the parts of the file that baton cannot read. */
+/**
+ * Returns the warnings about overridden parameters, and about the unreadable parts of the file that count as
+ * access rules.
+ */
 export function unreadLines({ functions, otherRoutes, overridden }: LambdaProject): readonly string[] {
   const fields = [...functions.flatMap(allRoutesOf), ...otherRoutes].flatMap(({ unread }) => unread);
   const names = [...new Set(fields.map(nameOf))];

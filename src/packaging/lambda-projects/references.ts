@@ -1,8 +1,8 @@
 /**
- * Resolves the references in a SAM template or a serverless.yml, such as `!Ref` and `${self:custom.name}`, as
- * far as the project's own files have their values. All others become UNKNOWN, and are never guessed. A
- * resolver is a function from a node of the parsed file (tree.ts) to its resolved form. project.ts chooses
- * the one with which a file is read.
+ * Resolves the simple references in a SAM template or a serverless.yml, such as `!Ref` and
+ * `${self:custom.name}`, if the project's own files have their values. Others, such as `Fn::Join`, become
+ * UNKNOWN, and are never guessed. A resolver is a function from a node of the parsed file (tree.ts) to its
+ * resolved form. project.ts chooses the one with which a file is read.
  */
 import { dirname, resolve } from 'node:path';
 import { limits } from '../../lib/limits.ts';

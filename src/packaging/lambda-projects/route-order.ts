@@ -70,9 +70,9 @@ export function addressesOf(routes: Routes, notices: string[]): Addresses {
 }
 
 /**
- * Whether two routes send some request to different functions. A file may have routes without declaring an
- * API, and then gets an implicit REST API and HTTP API. Those two act as one, unless the routes have the same
- * path.
+ * Whether two routes of known APIs send some request to different functions. A file may have routes without
+ * declaring an API, and then gets an implicit REST API and HTTP API. Those two act as one, unless the routes
+ * have the same path.
  */
 function competes(one: DeclaredRoute, other: DeclaredRoute): boolean {
   if (!one.api || !other.api || one.target === other.target || !overlaps(one, other)) return false;

@@ -91,7 +91,10 @@ export function findPackage(name: string, from: string): string | undefined {
   return path === undefined ? undefined : realpathSync(path);
 }
 
-/** Whether a package has a native addon, which is compiled code that Node loads from a file. */
+/**
+ * Whether a package seems to have a native addon, which is compiled code that Node loads from a file. A
+ * binding.gyp and certain dependencies count as signs of one.
+ */
 export function hasAddon(directory: string): boolean {
   if (existsSync(join(directory, 'binding.gyp'))) return true;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
@@ -104,7 +107,10 @@ export function hasAddon(directory: string): boolean {
   });
 }
 
-/** Whether Node loads the file as an ES module. */
+/**
+ * Whether a file is an ES module by its extension or, in an installed package, by the `type` in the nearest
+ * package.json.
+ */
 export function isModule(file: string): boolean {
   if (/\.[cm]js$/.test(file)) return file.endsWith('.mjs');
   for (let at = dirname(file); packageOf(at) !== undefined; at = dirname(at))

@@ -5,8 +5,8 @@
  */
 
 /**
- * The code that makes the first server listen on $PORT, whatever port the program names. It must not contain
- * "?", which would end the code in a URL.
+ * The code that makes the first server listen on $PORT, if the program names a port other than 0. It must not
+ * contain "?", which would end the code in a URL.
  */
 const FIRST_SERVER = [
   'import{Server}from"node:net"',

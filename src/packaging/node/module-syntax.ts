@@ -74,8 +74,8 @@ export class ModuleSyntax {
   }
 
   /**
-   * Whether the module defines a `fetch`, or a function of a request, as a handler does and a page's script
-   * does not.
+   * Whether the module may export a handler, and defines a `fetch` or a function whose first parameter has a
+   * name such as `req`. A page's script usually does not.
    */
   get takesRequests(): boolean {
     const keys = this.#collect(({ node }) => (node.type === 'Property' ? [nameOf(node) ?? ''] : []));
@@ -90,7 +90,10 @@ export class ModuleSyntax {
     return this.#collect(({ node }) => ('params' in node ? [node.params.map(nameOf).join()] : []));
   }
 
-  /** The methods of Node's or Vercel's response that the default export calls on its second parameter. */
+  /**
+   * The common methods of Node's or Vercel's response that the default export calls on its second parameter,
+   * if that has a name such as `res`.
+   */
   get responseMethods(): readonly string[] {
     const handler = RESPONSE_CALL.test(this.#code) ? defaultFunctionOf(treeOf(this.#code)) : undefined;
     const response = handler?.params[1]?.type === 'Identifier' ? handler.params[1].name : '';

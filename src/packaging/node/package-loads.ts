@@ -37,7 +37,10 @@ const CERTAIN_IMPORT =
   /^(?:(?:(?:const|let|var) [^=;(]+|[\w.]+ ?)= ?)?require\(['"]([^'"]+)|^(?:import|export|\})(?:[^'"(;\n]* from)? ['"]([^'"]+)/gm;
 
 export interface Loads {
-  /** The names of the packages that it imports, and does not declare as dependencies. */
+  /**
+   * The names of the packages that it imports or lists in `peerDependenciesMeta`, and does not declare as
+   * dependencies.
+   */
   readonly packages: readonly string[];
   /**
    * The fixed beginnings of package names that it computes. An empty one stands for any development
@@ -54,8 +57,8 @@ export function packageNameIn(text: string): string | undefined {
 }
 
 /**
- * Returns all that any module of a package may load, under any condition. The result is cached until the
- * package is installed again.
+ * Returns the loads that a text search finds in a package's modules, even if they depend on a condition.
+ * Tests and examples are skipped (NOT_LOADED). The result is cached until the package is installed again.
  * @param patches the files of patch-package, which edits modules in place
  */
 export function possibleLoads(directory: string, patches: readonly string[]): Loads {
@@ -80,7 +83,10 @@ export function possibleLoads(directory: string, patches: readonly string[]): Lo
   return factOfAll('possible loads', () => [directory, `${directory}/package.json`, ...patches], read);
 }
 
-/** Returns the packages without which a package's main module cannot be loaded. */
+/**
+ * Returns the packages that a package's main module certainly imports (CERTAIN_IMPORT), directly or through
+ * the package's own modules.
+ */
 export function certainImports(directory: string): readonly string[] {
   const manifest = manifestOf(directory);
   const main = join(directory, typeof manifest.main === 'string' ? manifest.main : 'index');

@@ -68,7 +68,10 @@ export function plugAndPlay(home: string): Needs | undefined {
   };
 }
 
-/** Returns the archives and directories of a package's dependencies, at any depth. */
+/**
+ * Returns the archives and directories of a package and its dependencies, at any depth. `isWanted` selects
+ * among the direct dependencies.
+ */
 function locations(api: Api, own: Locator, isWanted: (name: string) => boolean): readonly string[] {
   const queue = new Map([['', own]]);
   const paths = new Set<string>();

@@ -152,7 +152,8 @@ class PackageSearch {
         place !== join(directory, 'node_modules') && rules.of(place, stat.isDirectory()) !== 'ignored';
       if (packageOf(directory) !== undefined)
         tree.add(directory, { isLenient: true, keepsPackageLinks: true });
-      // As with any link in the program's directory, all of its target is packaged.
+      // As with any link in the program's directory, its target is packaged, here without node_modules and
+      // ignored files.
       else if (ownLinks.has(directory)) tree.add(directory, { filter, isLenient: true });
       else choice.addNamed(directory);
     }

@@ -33,7 +33,10 @@ export interface ProcfileEntry {
   readonly problem: string | undefined;
 }
 
-/** Returns the entries of a directory's Procfile: all lines but comments, with continued lines joined. */
+/**
+ * Returns the entries of a directory's Procfile: all lines but empty ones and comments, with continued lines
+ * joined.
+ */
 export function procfileEntries(directory: string): readonly ProcfileEntry[] {
   const file = join(directory, 'Procfile');
   const lines = statOf(file)?.isFile() === true ? readTextFile(file).split('\n') : [];

@@ -139,7 +139,7 @@ export function mayNeedBash(line: string): boolean {
   return !PORTABLE.test(line) || !isSingleProgram(line);
 }
 
-/** Returns the reason why the line cannot do what its author meant, if there is one. */
+/** Returns the line's problem, if it has a syntax error, or a non-breaking space in an unquoted word. */
 export function syntaxProblem(line: string): string | undefined {
   const script = parse(line);
   const hasFalseSpace = commandsIn(script, false)

@@ -36,7 +36,7 @@ export interface PythonModule {
   readonly requiredImports: readonly string[];
   /** The project's files among its imports. */
   readonly ownImports: readonly string[];
-  /** The names of its top-level functions. */
+  /** The names of its top-level functions, except for those that are `async`. */
   readonly functions: readonly string[];
   /** The interface, WSGI or ASGI, of a web framework whose class the module names. */
   readonly interface: Interface | null;
@@ -66,8 +66,8 @@ export interface PythonModule {
 
 export class PythonModules {
   /**
-   * Whether the modules could be examined. It is false if this machine has no `python3`, and no module is
-   * known then.
+   * Whether the modules could be examined. It is false if probe.py did not succeed, as on a machine without
+   * `python3`, and no module is known then.
    */
   readonly isExamined: boolean;
   readonly #modules: ReadonlyMap<string, PythonModule>;
@@ -92,7 +92,10 @@ export class PythonModules {
     this.#modules = new Map(Object.entries(found ?? {}));
   }
 
-  /** Returns the facts about a module, or undefined if the file is missing, or is not Python. */
+  /**
+   * Returns the facts about a module, or undefined if the file is missing, is not Python, or was not
+   * examined.
+   */
   get(file: string): PythonModule | undefined {
     return this.#modules.get(normalize(file));
   }

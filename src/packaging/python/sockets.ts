@@ -13,7 +13,10 @@ import { namesOf, requirementsOf } from '../builds/python/requirements.ts';
 import { entriesOf } from '../files/own-files.ts';
 import type { Sockets } from './probe.ts';
 
-/** The most threads that gunicorn gets. It starts them on demand. */
+/**
+ * The number of threads that gunicorn gets unless the function's flags give another. It starts them on
+ * demand.
+ */
 const THREADS = 100;
 
 /**

@@ -105,8 +105,8 @@ function applicationFiles(directory: string): readonly string[] {
 }
 
 /**
- * Whether a script listens on $PORT. One that reads the port does, unless it only defines an application or a
- * handler.
+ * Whether a script seems to listen on $PORT. One that reads the port is taken to, unless it only defines an
+ * application or a handler.
  */
 function startsOnPort(modules: PythonModules, file: string): boolean {
   const module = modules.get(file);

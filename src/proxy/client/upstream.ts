@@ -97,8 +97,8 @@ interface Pool {
   /** The time at which a request last got an idle connection. */
   reusedMs: number;
   /**
-   * Half the shortest time after which the server has closed an idle connection. A connection that has been
-   * idle for longer is not used.
+   * Half the shortest time, of at least `STAYS_MS`, after which the server has closed an idle connection. A
+   * connection that has been idle for longer is not used.
    */
   provenIdleMs: number;
   /** Whether the endpoint is gone. No request is expected, so connections close as they become idle. */

@@ -28,8 +28,9 @@ const JOINED: ReadonlySet<unknown> = new Set(
 );
 
 /**
- * Returns the headers as an object for `node:http2`. Repeated standard headers are joined (RFC 9110, section
- * 5.3). Others stay apart, because to a gRPC server each line is one value of the metadata.
+ * Returns the headers as an object for `node:http2`, without those in `OF_CONNECTION`. Repeated standard
+ * headers other than `set-cookie` are joined (RFC 9110, section 5.3). Others stay apart, because to a gRPC
+ * server each line is one value of the metadata.
  */
 export function fieldsOf(headers: HeaderList): OutgoingHttpHeaders {
   // The object has no prototype, because a header may be called `constructor`.

@@ -1,7 +1,8 @@
 /**
- * Joins everything that is written to a socket within one turn of the event loop, so that a head and a small
- * body take one system call. Large pieces are not copied. Each HTTP/1.1 connection, to a caller or to a
- * sandbox, writes through one. Code that ends the socket must call `flush` first.
+ * Joins the small pieces that are written to a socket within one turn of the event loop, so that a head and a
+ * small body take one system call. Large pieces are written at once, and are not copied. Each HTTP/1.1
+ * connection, to a caller or to a sandbox, writes through one. Code that ends the socket must call `flush`
+ * first.
  */
 import type { Writable } from 'node:stream';
 import { atTurnEnd } from './turn-end.ts';

@@ -6,8 +6,9 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
 /**
- * Resets the connection. Under TLS, it resets the TCP socket below: Node cannot reset a TLS socket, and
- * treats a connection that closes without TLS's own end as complete.
+ * Resets the connection, or only destroys the socket if it is being ended. Under TLS, it resets the TCP
+ * socket below: Node cannot reset a TLS socket, and treats a connection that closes without TLS's own end as
+ * complete.
  */
 export function reset(socket: Socket): void {
   const plain = tcpSocketOf(socket);
