@@ -93,7 +93,10 @@ function clearWarning(key: string, record: FunctionRecord | undefined): string |
   return `is also a variable of ${numbers}, which is stored in clear: ${fix}`;
 }
 
-/** Warns if the value also occurs in a variable, for example a password inside DATABASE_URL. */
+/**
+ * Warns if the value also occurs in a variable, for example a password inside DATABASE_URL. Short values and
+ * ordinary words are not checked.
+ */
 function copyWarning({ value }: SecretValue, record: FunctionRecord | undefined): string | undefined {
   const text = Buffer.from(value).toString().trim();
   if (record === undefined || text.length < limits.maskedBytes || ORDINARY.test(text)) return undefined;

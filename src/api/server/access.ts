@@ -3,8 +3,8 @@
  * come from the replica's configuration, and are compared here in constant time. Named tokens are created
  * through the API, so this file only recognizes the form of their secret, which service.ts looks up.
  *
- * A listener beyond loopback must have a token (config/control-plane.ts). A listener without one serves only
- * requests for loopback names, which prevents DNS rebinding by a web page.
+ * A listener beyond loopback must have a token (config/control-plane.ts). Without one, the HTTP API serves
+ * only requests for loopback names, which prevents DNS rebinding by a web page.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { BatonError } from '../../lib/errors.ts';

@@ -22,7 +22,7 @@ export interface AuditBackend {
   begin(requestId: RequestId, change: AuditedChange): AuditedCall;
   /**
    * Records a change that has been made, so a failure is only logged.
-   * @param isRepeated whether to skip it if the object's last record is the same
+   * @param isRepeated whether to skip it if the object's last record is recent and the same
    */
   add(change: AuditedChange, isRepeated: boolean): Promise<void>;
 }

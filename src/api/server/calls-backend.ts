@@ -77,7 +77,10 @@ export interface CallsBackend {
    * the leader is still reading the queue.
    */
   backlog(uid: FunctionUid): (QueueFigures & { readonly paused: boolean }) | undefined;
-  /** Returns the backlogs of all functions that have open calls. */
+  /**
+   * Returns the backlogs of the functions that have open calls. There are none while the leader is still
+   * reading the queue.
+   */
   backlogs(): (QueueFigures & { readonly name: FunctionName; readonly paused: boolean })[];
   /**
    * Returns the use of the queue by each function that has records. It is incomplete while a new leader is
@@ -85,8 +88,8 @@ export interface CallsBackend {
    */
   usage(): { readonly rows: readonly UsageRow[]; readonly isComplete: boolean };
   /**
-   * Lists the open calls, oldest first, and then the ended ones, latest first. The result's `before` is 0 if
-   * there are no more ended calls.
+   * Lists the open calls, oldest first, and then those that have succeeded or failed, latest first. Cancelled
+   * calls are not listed. The result's `before` is 0 if there are no more ended calls.
    */
   list(query: CallQuery): Promise<{ readonly rows: readonly CallHead[]; readonly before: number }>;
   read(id: CallId): Promise<{ readonly head: CallHead; readonly content: CallContent } | undefined>;

@@ -1,7 +1,7 @@
 /**
  * Builds the list `problems` of a status reply, for `getStatus`. Each process reports its condition: its
- * host, its clock, and the faults that its own checks have found. This file turns those into problems with
- * their host, cause and repair, and adds the problems that the caller has collected elsewhere. health.ts
+ * host, its clock, and the faults that its own checks have found. This file turns those into problems with a
+ * message and a hint for the repair, and adds the problems that the caller has collected elsewhere. health.ts
  * later derives further problems from the whole reply.
  */
 import { MAX_SKEW_MS } from '../../../core/clock/cluster-time.ts';
@@ -29,8 +29,8 @@ interface Reporter {
 }
 
 /**
- * The inputs of `findProblems`. Each field `of…` has finished problems from one source, which are only added
- * to the list.
+ * The inputs of `findProblems`. Each field `of…` has finished problems from one source, which are added to
+ * the list as they are.
  */
 export interface ProblemFacts {
   readonly replicas: readonly api.Replica[];
@@ -153,8 +153,9 @@ function clockProblems(all: readonly Reporter[], usualMs: number): api.Problem[]
 }
 
 /**
- * Returns the problems for the reported faults. Processes that report the same fault share one problem,
- * unless it is about a disk or a port.
+ * Returns the problems for the reported faults, some of which are omitted. Processes that report the same
+ * fault usually share one problem. A fault of a disk or a port has one for each process, and a fault of the
+ * jails' network one for each host.
  */
 function faultProblems(all: readonly Reporter[], facts: ProblemFacts): api.Problem[] {
   const byId = new Map(all.map((one) => [one.id, one]));

@@ -75,8 +75,8 @@ const lackingIssuer = new WeakMap<Certificate, boolean>();
 const CHAINS_AT_ONCE = 200;
 
 /**
- * Adds a reason to the row of each uploaded certificate whose chain lacks its issuer, because callers may
- * reject it.
+ * Adds a reason to the rows of uploaded certificates whose chain lacks its issuer, because callers may reject
+ * them. A row that already has a reason stays as it is.
  */
 export function withChainWarnings(rows: readonly api.Certificate[], table: Table): api.Certificate[] {
   let left = CHAINS_AT_ONCE;
