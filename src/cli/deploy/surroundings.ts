@@ -83,7 +83,7 @@ export function clusterSurroundings(
  * Returns a machine that stands for all workers that may run the function: their platform, their oldest Node,
  * and the Pythons that all of them have.
  * @param platform undefined if the workers have only one
- * @returns undefined if no worker reports its machine
+ * @returns undefined if none of those workers reports its machine
  */
 export function commonMachine(
   workers: readonly Worker[],

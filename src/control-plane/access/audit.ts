@@ -44,7 +44,7 @@ export class Audit implements AuditBackend {
   readonly #replica: Replica;
   readonly #ports: Ports;
   readonly #expected = new Map<string, Expected>();
-  /** The records that are proposed, and not applied yet. */
+  /** The records that `add` has proposed, and whose commit has not ended yet. */
   readonly #adding = new Set<AuditedChange>();
   #proposals = 0;
 

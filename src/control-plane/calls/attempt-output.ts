@@ -14,7 +14,7 @@ import { workerLogs } from '../monitoring/worker-logs.ts';
 
 /** The wait before the query, because a worker reads a sandbox's output a little after the response. */
 const SETTLE_MS = 20;
-/** The most queries to workers in flight. */
+/** With this many queries to workers in flight, a further request gets no lines. */
 const AT_ONCE = 4_096;
 const LINE_CHARACTERS = 1_000;
 

@@ -106,7 +106,8 @@ export class StoreFollower {
   }
 
   /**
-   * Stores the watermark, unless no call has changed since the last one.
+   * Stores the watermark if the follower has caught up, a call has changed since the last watermark, and the
+   * new one is higher.
    * @param unsettledSeq the first record of an ended call that is not settled yet
    */
   async saveWatermark(unsettledSeq: number): Promise<void> {

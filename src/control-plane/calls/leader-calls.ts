@@ -69,7 +69,9 @@ export interface CallFigures {
   readonly functions: readonly (readonly [name: string, figures: QueueFigures])[];
   /** The functions whose new calls are refused. */
   readonly full: readonly string[];
-  /** The share of the store that is in use, or undefined if the store does not respond. */
+  /**
+   * The share of the store that is in use, or undefined if its last check has failed or there was none yet.
+   */
   readonly fill: number | undefined;
 }
 
@@ -141,7 +143,9 @@ export class LeaderCalls implements LeaderService {
     return this.#records;
   }
 
-  /** The index, which is undefined while it is being rebuilt. */
+  /**
+   * The index, which is undefined until it has read the store, as at the start of a term or during a rebuild.
+   */
   get index(): CallIndex | undefined {
     return this.#index?.follower.isCaughtUp === true ? this.#index : undefined;
   }
@@ -189,7 +193,7 @@ export class LeaderCalls implements LeaderService {
 
   /**
    * Enqueues a call, and resolves once it is durable. A key is remembered while its call is open, and for at
-   * least ten minutes after the end.
+   * least ten minutes after the end, unless its record is evicted or purged.
    * @throws BatonError `no-capacity` (a backlog or the store is full), `too-large`, `unsupported`, or
    * `unavailable` (repeat with the same key)
    */

@@ -1,7 +1,8 @@
 /**
  * Lists asynchronous calls for the API (operations.ts). The open ones, which wait or run, come from the
- * leader's index in memory. The index has no ended calls, so those are read from the NATS stream that stores
- * all calls, latest first. A stream can only be read forwards, so it is read in growing ranges from its end.
+ * leader's index in memory. The index has no ended calls, so those that have succeeded or failed are read
+ * from the NATS stream that stores all calls, latest first. Cancelled calls are not listed. A stream can only
+ * be read forwards, so it is read in growing ranges from its end.
  */
 import type { CallQuery, CallsBackend } from '../../api/server/calls-backend.ts';
 import type { CallRecords } from '../../calls/records.ts';

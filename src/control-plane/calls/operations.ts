@@ -135,7 +135,8 @@ export class CallOperations implements CallsBackend {
 
   /**
    * Retries one batch of a function's dead letters, up to the sequence number `given`, where 0 means now.
-   * Pass the result's `until` as `given` for the next batch. It is 0 after the last one.
+   * Those whose message was too large (`isTooLarge`) are skipped. Pass the result's `until` as `given` for
+   * the next batch. It is 0 after the last one.
    */
   async retryFailed(fn: FunctionRecord, given: number): Promise<{ retried: number; until: number }> {
     const calls = this.#calls;

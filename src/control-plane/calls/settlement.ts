@@ -105,8 +105,9 @@ export class Settlement {
   }
 
   /**
-   * Submits the follow-up. It ignores the limits on queued calls. The follow-up counts towards the same share
-   * of the queue as the ended call, whose end has made room for it.
+   * Submits the follow-up, unless the chain of calls is too long, or its function is missing or does not
+   * admit the caller. It ignores the limits on queued calls. The follow-up counts towards the same share of
+   * the queue as the ended call, whose end has made room for it.
    */
   async #followUp(ended: CallHead): Promise<void> {
     const { records, clock, findFunction, onSkipped } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Turns the findings of store-watch.ts into states of the queue for `baton status`, each with its host, its
- * cause and the repair. store-status.ts chooses among them. The queue is a NATS stream, of which several
- * servers may each have a copy.
+ * Turns the findings of store-watch.ts into states of the queue for `baton status`, each with a message and a
+ * hint. A state about particular servers names them, with their hosts if those are known. store-status.ts
+ * chooses among the states. The queue is a NATS stream, of which several servers may each have a copy.
  */
 import type { QueueState } from '../../api/server/calls-backend.ts';
 import type { StorageFault } from '../../lib/nats/jetstream-health.ts';
@@ -57,7 +57,10 @@ export function storageState(
   };
 }
 
-/** Returns the state for copies that do not respond, or undefined if all do. */
+/**
+ * Returns the state for copies that are silent both in the findings and in the stream's latest state, or
+ * undefined if there are none.
+ */
 export function copiesState(
   findings: StoreFindings,
   { silentCopies = [] }: StoreInfo,

@@ -144,6 +144,7 @@ export class StoreWatch {
 
   /**
    * Writes the probe, unless the cluster has never queued a call, and returns the copies that do not respond.
+   * It checks nothing while the leader has no index.
    */
   async #checkStream(): Promise<readonly string[]> {
     const position = this.#index.position();
