@@ -1,7 +1,7 @@
 /**
  * Runs one command of a build on this machine, for build.ts. The last line of its output is shown as
- * progress, and the end of the output becomes part of the error if it fails. The command and its children end
- * when baton does.
+ * progress, and the end of the output becomes part of the error if it fails. The command and its children are
+ * ended when baton exits, or gets one of `SIGNALS`.
  */
 import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';

@@ -74,9 +74,10 @@ export function hasOutput(directory: string, entries: readonly string[]): boolea
 }
 
 /**
- * Returns a reason for a new build if the build may read one of the function's environment variables. The
- * output in the directory was built without them.
- * @param ofFunction returns their names, and is called only if the output could depend on them
+ * Returns a reason for a new build if the build may read one of the function's environment variables, or a
+ * public one of this shell, such as VITE_URL. The output in the directory may have been built without them.
+ * @param ofFunction returns the names of the function's variables, and is called only if the output could
+ *   depend on them
  */
 export async function missedVariable(
   directory: string,

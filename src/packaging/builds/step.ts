@@ -102,7 +102,9 @@ export interface PythonPackagesStep extends Shown, Pick<Requirements, 'source'> 
   readonly target: PythonTarget;
   /** Whether some packages are built from local files. */
   readonly hasLocals: boolean;
-  /** Whether the target is the workers' `python3`. */
+  /**
+   * Whether the target is the workers' `python3`, or this machine's if the packages are for a build command.
+   */
   readonly isUsual: boolean;
   /** Whether the environment does not see the packages of the machine. */
   readonly isIsolated: boolean;

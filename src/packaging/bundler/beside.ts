@@ -72,8 +72,8 @@ export function looksFromOthers(file: string): boolean {
 
 export interface FilesBeside {
   /**
-   * The absolute paths of files and directories below the module that reads them. They are packaged
-   * regardless of their content.
+   * The absolute paths of files and directories below the module that reads them, or below `root`. Such a
+   * file is packaged regardless of its content, but a directory's secrets may be left out.
    */
   readonly found: readonly string[];
   /**

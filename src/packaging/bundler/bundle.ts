@@ -24,8 +24,8 @@ export interface Bundle<Named> {
   /** The bundle's code and source map (module-places.ts). */
   readonly code: ModulePlaces;
   /**
-   * The packages and files that the code needs at run time, as the first pass has shown them. In that pass,
-   * all packages are still in the bundle.
+   * The packages and files that the code needs at run time, as they were found while all packages were still
+   * in the bundle.
    */
   readonly needs: RuntimeNeeds;
   /** The result of `findNamed`. */

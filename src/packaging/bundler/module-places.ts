@@ -1,6 +1,7 @@
 /**
- * Makes `__dirname` and `import.meta.url` of bundled modules name their original directories, so that they
- * still find the files next to them. A module's place is an object with its `url`, `filename` and `dirname`.
+ * Makes `__dirname` and `import.meta.url` of a function's own bundled modules name their original
+ * directories, so that they still find the files next to them. A module's place is an object with its `url`,
+ * `filename` and `dirname`.
  *
  * The bundler (bundle.ts) replaces these expressions with a mark, which is an identifier such as
  * `__batonPlace0000`. In each of the function's own modules outside the bundle's directory, the mark then

@@ -100,7 +100,7 @@ export function packagesInTexts(ownCode: string, root: string): readonly string[
   return names.flatMap((name) => findPackage(name, root) ?? []);
 }
 
-/** Returns the string literals in the code, without those of imports. */
+/** Returns the code's string literals that look like names or paths, without those of imports. */
 function textsOf(code: string): ReadonlySet<string> {
   const texts = code.replaceAll(IMPORT, '').matchAll(/(['"`])([\w@/.-]+)\1/g);
   return new Set([...texts].map(([, , text = '']) => text));

@@ -10,8 +10,8 @@ import { contains } from '../files/left-out.ts';
 import { packageDirectory } from '../files/project-root.ts';
 
 /**
- * Returns the project's own file for one in the work copy. The output of a build has none, and keeps its
- * path.
+ * Returns the project's own file for one in the work copy. A file that the project lacks, such as new output
+ * of a build, keeps its path.
  * @param project the function's directory
  * @param copy the path of that directory in the work copy
  */

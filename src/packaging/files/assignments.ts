@@ -11,7 +11,7 @@ import { headTextOf } from './source.ts';
 
 /** The bytes that are read of a file of environment variables, such as .env. */
 const VALUES_BYTES = 1_048_576;
-/** The bytes that are read of a file of configuration. A longer file is data. */
+/** The bytes that are read of a file of configuration. The rest of a longer file is not searched. */
 const CONFIGURATION_BYTES = 131_072;
 const CONFIGURATION =
   /(?:\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties|sh|service)|\/(?:Docker|Container|Make)file|\/\.\w+rc)$/;
@@ -42,15 +42,16 @@ const PLACEHOLDER =
 const EXAMPLE =
   /^(?:none|secret|password|example|dummy)$|\/\/(?:user(?:name)?:pass(?:word)?@|(?:localhost|127\.0\.0\.1)(?::\d+)?(?:\/|$))/i;
 
-/** Returns the names in a file of variables, except those without a value. */
+/** Returns the names in a file of variables, except those whose value is empty, or only another variable. */
 export function variablesIn(file: string, stat: Stats): readonly string[] {
   return namesIn(file, Math.min(stat.size, VALUES_BYTES), (_, rest) => !EMPTY.test(rest));
 }
 
 /**
- * Returns the names to which a file gives a value. Any value counts in a file such as .env or secrets.json
- * (`isMeantForValues`), unless that is a template or a shell script. Elsewhere, a reference, a label or a
- * placeholder does not.
+ * Returns the names to which a file gives a value. In a file such as .env or secrets.json
+ * (`isMeantForValues`), the values count as in `variablesIn`, unless that is a template or a shell script. In
+ * those and in files of configuration, a reference, a label or a placeholder does not count. Other files are
+ * not read.
  * @param place the file's path in the project. It differs from `file` if that is the target of a link, or a
  * build's copy.
  */
@@ -68,7 +69,10 @@ export function namesSetIn(file: string, stat: Stats, place: string): readonly s
   return factOf(`names set as ${basename(place)}`, file, read, stat);
 }
 
-/** Whether a file has the name of a file of secrets, such as secrets.json, or is a file of variables. */
+/**
+ * Whether a file has the name of a file of secrets, such as secrets.json, or is a file of variables. It is
+ * false for code and pages.
+ */
 export function isMeantForValues(file: string, stat: Stats, place: string): boolean {
   if (isCodeOrPage(place)) return false;
   return isVariableFile(file, stat, place) || hasSecretName(place) || VARIABLE_DATA.test(basename(place));

@@ -26,8 +26,8 @@ export interface OwnFile {
 }
 
 /**
- * Returns those of the files that are data files, and that the code or a command names, directly or by their
- * directory.
+ * Returns those of the files that are data files, and that the code or a command names, directly, by their
+ * directory, or by a name that is built from the stage. Large and unreadable files are left out.
  * @param words the words of the commands, which run in `directories`
  */
 export function dataFilesOf<File extends OwnFile>(
@@ -61,7 +61,7 @@ export function dataFilesOf<File extends OwnFile>(
 
 /**
  * Whether the code names the file's directory, as in `config/${stage}.json`, or builds its name from the
- * stage.
+ * stage. It is false for a file of another stage, such as dev.json.
  */
 export function mayChoose(code: OwnFile, path: string, directories: readonly string[]): boolean {
   if (isForAnotherStage(path)) return false;
@@ -93,8 +93,8 @@ function composes({ content }: OwnFile, path: string): boolean {
 }
 
 /**
- * Returns the absolute paths that a module names. A relative path may start at the module or at the working
- * directory.
+ * Returns the absolute paths that a module names, without mere guesses. A relative path may start at the
+ * module or at the working directory.
  */
 function pathsIn({ path, content }: OwnFile, directories: readonly string[]): readonly string[] {
   const { paths, imports } = referencesIn(content, true);

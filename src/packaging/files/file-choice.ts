@@ -63,7 +63,7 @@ export class FileChoice {
     return paths;
   }
 
-  /** Adds a path that the code names, without secrets. */
+  /** Adds a path that the code names, without the secrets that .batonignore does not include. */
   addNamed(path: string, isWanted: Filter = () => true): void {
     this.#add(
       path,
@@ -132,7 +132,7 @@ export class FileChoice {
 
   /**
    * Records, for a notice, the entries of the function's directory that were not packaged because the code
-   * does not name them.
+   * does not name them. Hidden entries, scripts, and files such as package.json or README are skipped.
    * @param bundled the modules that are in the bundle, and so are not missing
    */
   noteRest(bundled: readonly string[]): void {

@@ -39,9 +39,9 @@ export class NamedFiles {
    * for the file, since it runs in `home`.
    */
   readonly aliases: Map<string, string> = new Map();
-  /** The packages that code outside a bundle imports, by the directory of that code. */
+  /** The Node packages that code outside a bundle imports, by the directory of that code. */
   readonly imports: Map<string, Set<string>> = new Map();
-  /** The string literals of the scanned files. */
+  /** The short string literals of the scanned files, except those in Python. */
   readonly texts: Set<string> = new Set();
   /** The paths that exist, but outside the project. */
   readonly foreign: Set<string> = new Set();

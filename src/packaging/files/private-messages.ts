@@ -1,7 +1,7 @@
 /**
  * Creates the messages of private-files.ts: the notice that names the private files which a deployment leaves
- * out, and the errors for one that the program needs. Each gives the line for .batonignore that includes or
- * excludes the file.
+ * out, and the errors for one that the program needs. They give the line for .batonignore that includes the
+ * file, where one can.
  *
  * A private file has settings, secrets or local data (private-rules.ts). `home` is the function's directory.
  */

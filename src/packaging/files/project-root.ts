@@ -22,7 +22,10 @@ function belowUserHome(directory: string): readonly string[] {
   return ancestorsOf(directory).filter((at) => !contains(at, home));
 }
 
-/** Returns the nearest directory with a package.json, this one included. */
+/**
+ * Returns the nearest directory with a package.json, this one included. The user's home directory and its
+ * parents do not count.
+ */
 export function packageDirectory(directory: string): string | undefined {
   return belowUserHome(directory).find((at) => existsSync(join(at, 'package.json')));
 }

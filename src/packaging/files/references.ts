@@ -62,7 +62,9 @@ export interface References {
   readonly searched?: readonly NamedPath[];
   /** The imports as they are written. For Python, they are the names of top-level modules. */
   readonly imports: readonly string[];
-  /** The arguments of `require.resolve`, which a bundler does not follow. */
+  /**
+   * The literal arguments of `require.resolve` and `import.meta.resolve`, which a bundler does not follow.
+   */
   readonly resolved: readonly string[];
   /** The string literals of up to 200 characters. The list is empty for Python. */
   readonly texts: readonly string[];
@@ -85,7 +87,8 @@ export function isNodeProgram(file: string): boolean {
 }
 
 /**
- * Whether a file is a test or the configuration of a tool, which do not run in a sandbox.
+ * Whether a file is named like a test or like the configuration of a common tool, which do not run in a
+ * sandbox.
  * @param path the path relative to the project
  */
 export function isForDevelopment(path: string): boolean {
@@ -173,7 +176,8 @@ function pathsIn(code: string): readonly NamedPath[] {
       paths.push((joined = named));
     else {
       if (joined.parts.length < MAX_PARTS) joined.parts.push(path);
-      // The literal also counts alone, because it may be another argument, or another element of a list.
+      // Unless the path starts at the module's directory, the literal also counts alone, because it may be
+      // another argument, or another element of a list.
       if (!joined.isFromModule) paths.push(named);
     }
   }
@@ -182,7 +186,7 @@ function pathsIn(code: string): readonly NamedPath[] {
 
 /**
  * Returns the fixed beginning of a literal, such as `./data/` for `${here}/data/${name}.json`. It is empty
- * for an absolute path or a URL's path.
+ * for an absolute path or a URL's path, unless the literal follows an expression, as in `here + '/data'`.
  * @param before the code before the literal
  */
 function fixedPart(text: string, before: string): string {

@@ -1,8 +1,8 @@
 /**
- * Recognizes files that may contain secrets, by their names and their first bytes. Packaging leaves such
- * files out unless the user includes them. `mayHoldSecrets` is for files that nobody asked to deploy, such as
- * those beside a module or in a static site. `isSecretOfProgram` is for the directory of a function that a
- * command starts. The user deploys that as a whole, so it lets more files pass.
+ * Recognizes files that may contain secrets, by their names and their first bytes. Packaging usually leaves
+ * such files out, unless the user includes them. `mayHoldSecrets` is for files that nobody asked to deploy,
+ * such as those beside a module or in a static site. `isSecretOfProgram` is for the directory of a function
+ * that a command starts. The user deploys that as a whole, so it lets more files pass.
  */
 import type { Stats } from 'node:fs';
 import { basename, extname } from 'node:path';

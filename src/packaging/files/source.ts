@@ -47,8 +47,8 @@ export function statOf(path: string): Stats | undefined {
 }
 
 /**
- * Returns a module's text without the lines that are comments, whose examples would be taken for code. It is
- * empty for a file in one of Yarn's zip archives.
+ * Returns a module's text without the lines that begin like JavaScript's comments, whose examples would be
+ * taken for code. It is empty for a file in one of Yarn's zip archives.
  */
 export function codeOf(file: string): string {
   if (statOf(file) === undefined) return '';

@@ -82,8 +82,8 @@ function databaseAt(text: string): SignOfState[] {
 }
 
 /**
- * Returns the sign for a variable's value that names a SQLite file. A bare name does not count, because a
- * host's name may end in .db too.
+ * Returns the sign for a variable's value that names a SQLite file. A bare name such as data.db does not
+ * count, because a host's name may end in .db too.
  */
 export const databaseInVariable = (value: string): SignOfState[] =>
   /sqlite|^file:|\//.test(value) ? databaseAt(value) : [];

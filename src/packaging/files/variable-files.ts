@@ -29,7 +29,7 @@ export interface VariableFile {
 }
 
 /**
- * Returns the paths that variables name.
+ * Returns the paths in the variables of `PATH_VARIABLES`, and the files that NODE_OPTIONS preloads.
  * @param env the function's setting `env`, which may not be validated yet
  */
 export function variableFiles(env: unknown): readonly VariableFile[] {
@@ -57,7 +57,7 @@ export interface FoundFiles {
   readonly directory: string;
   /** The paths of the files, which are relative both to the directory and to the artifact. */
   readonly paths: readonly string[];
-  /** The notices about the named files that are not in the directory. */
+  /** The notices about the named files that are not in the directory, except those that a jail has anyway. */
   readonly notices: readonly string[];
 }
 

@@ -1,7 +1,7 @@
 /**
- * Compiles Python modules to bytecode for bytecode.ts, on all cores. The results are stored in the build
- * cache under a hash of each module's path and content, so an unchanged module is neither read nor compiled
- * again.
+ * Compiles Python modules to bytecode for bytecode.ts, in up to one process per core. The results are stored
+ * in the build cache under a hash of each module's path and content, so an unchanged module is neither read
+ * nor compiled again.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -23,7 +23,8 @@ export interface Compiler {
   /** The interpreters to try. The first that has this version is used. */
   readonly programs: readonly string[];
   /**
-   * Is called if none of them has the version. It returns a downloaded interpreter, if a download can help.
+   * Is called if compiling has failed with each of them. It returns a downloaded interpreter, if a download
+   * can help.
    * @throws BatonError `unavailable`
    */
   readonly download: () => Promise<string | undefined>;
@@ -37,7 +38,7 @@ type Job = readonly [source: string, path: string, target: string];
  * @param origin the absolute path of the function's code, which selects the directory in the cache
  * @param variant a value that distinguishes several functions with that path
  * @returns the bytecode by the path of its module, without the modules that do not compile
- * @throws BatonError `unavailable` if no program has the version; `io`
+ * @throws BatonError `unavailable` if no program with the version could compile them; `io`
  */
 export async function compileModules(
   modules: readonly Module[],

@@ -2,8 +2,9 @@
  * Finds Git LFS pointers in an artifact, for finish.ts. These are the small text files that a checkout
  * without Git LFS has in place of large files (https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md).
  *
- * A pointer is refused if its use is certain: a site or a framework serves it, a build has inlined it, or the
- * code, a command or a variable names it or its directory. Any other gets a warning.
+ * A pointer is refused if its use is certain: a site or a framework serves it, a build has inlined it, the
+ * code names it or its directory, or a command or a variable names it. Other pointers in the artifact get a
+ * warning. Installed packages, and files that .gitattributes takes out of LFS, are exempt.
  */
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';

@@ -46,7 +46,9 @@ export function misfitOf(path: string, binary: Binary, surroundings: Surrounding
 }
 
 /**
- * Returns a misfit if the file links a library that is not in the artifact, and that the workers may lack.
+ * Returns a misfit if the file links a library that is not in the artifact, and that the workers may lack. A
+ * library on which workers do not report is ignored if the file or LD_LIBRARY_PATH adds directories to
+ * search.
  * @param packaged the names of the artifact's libraries
  */
 export function missingLibrary(

@@ -74,9 +74,9 @@ export function findInOwnCode(code: OwnCode, test: (file: string) => boolean): s
 }
 
 /**
- * Lists the code in a directory, divided into auxiliary files and the rest (`main`). In a project that baton
- * has built, files that Git ignores are left out, because the output of an earlier build also contains
- * dependencies.
+ * Lists the code in a directory, divided into auxiliary files and the rest (`main`). If baton has built the
+ * project, and the directory's package.json has a build script, files that Git ignores are left out, because
+ * the output of an earlier build also contains dependencies.
  */
 function codeIn(root: string, isBuilt: boolean): { main: string[]; auxiliary: string[] } {
   const scripts = scriptsIn(root);

@@ -95,7 +95,7 @@ function functionsIn(file: string | undefined): readonly DeclaredFunction[] {
 
 /**
  * Returns the hint for another platform's file that the deployment of a directory does not use, or undefined
- * if it is none of these files.
+ * if it is none of these files, or no function can be read from it.
  * @param kind the kind of project that was detected in the directory
  */
 export function unusedFileHint(shown: string, name: string, kind: string | undefined): string | undefined {

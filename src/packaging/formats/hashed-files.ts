@@ -22,8 +22,8 @@ export function hashedFiles(files: ReadonlyMap<string, string>, origin: SiteOrig
   const links = index === undefined ? [] : readPage(index).links;
   // A site that was built elsewhere is recognized by a link with a hashed name in its first page.
   const isBuilt = links.some((link) => isHashedEntry(`/${targetOf(link)?.path ?? ''}`));
-  // Files that also exist outside the site are excluded, because a build has only copied them, and a person
-  // has named them.
+  // A file is excluded if one outside the site has the same base name, because a build has then probably only
+  // copied it, and a person has named it.
   const sourceNames = new Set(
     ownFiles(origin.home)
       .files.filter((file) => !contains(origin.directory, file))

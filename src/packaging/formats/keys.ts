@@ -59,9 +59,9 @@ export interface Implied {
 }
 
 /**
- * Returns the path of the generated module that starts the adapter (adapter.ts). The name encodes the format
- * keys, as in `main-assets.mjs`. An older revision does not store those keys, so the next deployment reads
- * them from this name (`keysShownBy`).
+ * Returns the path of the generated module that starts the adapter (adapter.ts). The name encodes
+ * `lambda.event` and whether `assets` is set, as in `main-assets.mjs`. An older revision does not store those
+ * keys, so the next deployment reads them from this name (`keysShownBy`).
  */
 export function adapterEntry({ assets, lambda }: FormatKeys = {}): string {
   const marks = [assets && 'assets', lambda?.event === '2.0' ? undefined : lambda?.event].filter(Boolean);

@@ -25,7 +25,10 @@ const SERVER_SIGNS = [
   /\bcreateServer\s*\(|\b(?:Deno|Bun)\.serve\s*\(/,
   /\bexports\.handler\s*=|\bexport\s+(?:const|(?:async\s+)?function)\s+onRequest/,
 ];
-/** A larger script is taken for a bundle for browsers, which may contain any text. */
+/**
+ * Outside a directory such as api/, a larger script is taken for a bundle for browsers, which may contain any
+ * text.
+ */
 const MAX_SCRIPT_BYTES = 131_072;
 /** Pages and media beside server code are still a part of the site. */
 const PAGE_OR_MEDIA = /\.(?:html?|css|svg|png|jpe?g|gif|webp|avif|ico|woff2?|ttf|otf|mp[34]|webm|pdf)$/i;
@@ -64,7 +67,7 @@ export const isScript = (name: string): boolean => SCRIPT.test(name);
 
 /**
  * Returns the files that belong to server code: the modules and data that it imports, and those in its
- * directory.
+ * directory, except for pages and media.
  * @param files the paths on the disk of all files of the site, by name
  */
 export function companionsOf(
@@ -86,7 +89,8 @@ export function companionsOf(
 }
 
 /**
- * Refuses a site that would lack the functions which Vercel or Netlify run beside it.
+ * Refuses a site that would lack the functions which Vercel or Netlify run beside it. Vercel's count only if
+ * there is a vercel.json.
  * @throws BatonError `invalid-argument`
  */
 export function demandNoPlatformFunctions(shown: string, directory: string): void {

@@ -1,6 +1,6 @@
 /**
- * Lists the files below a site's directory, without hidden files, those of tools, and the paths in
- * .batonignore and .assetsignore. site-files.ts then chooses which of them are served.
+ * Lists the files below a site's directory, without hidden files other than .well-known, those of tools, and
+ * the paths in .batonignore and .assetsignore. site-files.ts then chooses which of them are served.
  */
 import { readdirSync, realpathSync, type Stats } from 'node:fs';
 import { join, relative } from 'node:path';

@@ -12,8 +12,8 @@ import { targetOf } from './page.ts';
 const NAMING = /\.(?:html?|css|[cm]?[jt]sx?|json|webmanifest|toml)$/i;
 const MANIFEST = /(?:^|\/)(?:package(?:-lock)?|vercel|tsconfig)\.json$/;
 /**
- * Matches a path in quotes or in `url()`. The first group is set if a browser runs the file, and does not
- * only request it.
+ * Matches a path in quotes or in `url()`. The first group is set if the file is loaded, as by `src` or
+ * `import`.
  */
 const REFERENCE =
   /(\b(?:src ?=|import ?\(?|from|require\(|Worker\(|URL\(|importScripts\(|register\() ?)?["'`(]([^"'`()<>\n?#]{1,256})(?=["'`)?#])/g;
@@ -28,8 +28,8 @@ export interface Reference {
 }
 
 /**
- * Returns the paths that a file names. A relative path is returned twice, because in a script it may be
- * relative to the script or to the site.
+ * Returns the paths with a dot or a slash that a page, script or similar file (`NAMING`) names. A relative
+ * path is returned twice, because in a script it may be relative to the script or to the site.
  * @param name the file's path in the site
  * @param source its path on the disk
  */

@@ -28,7 +28,7 @@ export interface OwnPackage {
   /** The package's name, or undefined if only its build backend knows it. The same holds for the version. */
   readonly name: string | undefined;
   readonly version: string | undefined;
-  /** The package's scripts, from their names to `module:function`. */
+  /** The scripts that pyproject.toml lists, from their names to `module:function`. */
   readonly scripts: Readonly<Record<string, string>>;
   /**
    * True if the package's metadata may be computed from any file of the project, and not only read from

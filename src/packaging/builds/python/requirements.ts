@@ -24,10 +24,10 @@ export interface Requirement {
   readonly range: string;
   /**
    * Whether the requirement has a condition, such as `; sys_platform == "win32"`, so that it may not apply to
-   * the workers.
+   * the workers. It is true for every package of uv.lock or poetry.lock.
    */
   readonly isConditional: boolean;
-  /** A local package's path, as it is written. */
+  /** A local package's path, as it is written. In a line of requirements, it must begin with a dot. */
   readonly path?: string | undefined;
 }
 
@@ -37,9 +37,9 @@ export interface Requirements {
   readonly source: string;
   /** The packages that the project asks for. */
   readonly listed: readonly Requirement[];
-  /** The versions of the lock file, or of the files of constraints. */
+  /** The packages of uv.lock or poetry.lock, of the files of constraints, or of `tool.uv.sources`. */
   readonly pinned: readonly Requirement[];
-  /** The absolute paths of the packages that are installed from local files. */
+  /** The absolute paths of the local packages, which are the requirements that have a `path`. */
   readonly locals: readonly string[];
 }
 

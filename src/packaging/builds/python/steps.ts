@@ -33,7 +33,10 @@ const NAMED = 5;
 const CONFIGURATION = ['uv.toml', 'poetry.toml'];
 
 export interface PythonNeeds {
-  /** The packages that start the application. They are added unless the project lists them. */
+  /**
+   * The packages that start the application. If dependencies are installed, these are added unless the
+   * project lists them.
+   */
   readonly servers?: readonly string[];
   /** The command that starts the application if nothing is installed. */
   readonly line?: string;
@@ -156,7 +159,7 @@ export async function pythonToolSteps(project: Project): Promise<Steps> {
   );
 }
 
-/** Returns a note that names the packages without a version, if there are any. */
+/** Returns a note that names the packages without a version, if there are any and no lock file is used. */
 function unpinnedNotes({ source, listed, pinned }: Requirements): readonly string[] {
   const open = listed.filter(
     ({ name, range }) => name !== '' && range === '' && !pinned.some((one) => one.name === name),
