@@ -176,8 +176,8 @@ export class Triggers implements LeaderService, TriggerBackend {
   }
 
   /**
-   * Call this after a deployment. It waits for new triggers to start, cancels the waiting calls of removed
-   * schedules, and returns warnings for the user.
+   * Call this after a deployment. It waits for new triggers to start, cancels the waiting calls of a removed
+   * schedule unless another has the same path, and returns warnings for the user.
    */
   async deployed(record: FunctionRecord, before: FunctionRecord | undefined): Promise<string[]> {
     const { uid, name, settings: { triggers = [] } = {} } = record;

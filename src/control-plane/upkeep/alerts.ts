@@ -1,8 +1,9 @@
 /**
  * The leader's service for alerts (docs/operate/monitoring.md#alerts), and the API's backend for their
- * receivers, which are URLs. It observes the cluster's problems periodically (observer.ts), and passes each
- * observation to one channel per receiver (channel.ts). A channel's ledger, its record of open alerts, is
- * replicated, so the next leader continues from it.
+ * receivers, which are URLs. Each receiver that is not paused has a channel (channel.ts). While there is one,
+ * the service observes the cluster's problems periodically (observer.ts), and passes the latest observation
+ * to the channels. A channel's ledger, its record of open alerts, is replicated, so the next leader continues
+ * from it.
  */
 import type {
   AlertsBackend,

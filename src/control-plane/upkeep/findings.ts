@@ -100,8 +100,8 @@ export function findingOf({ kind, subject = '', tone, text, hint }: Problem): Fi
 }
 
 /**
- * Returns one finding for each process, function or other object with a problem. The alerts and
- * `baton_problems` both begin with this list.
+ * Returns the problems of the status as findings. A problem that lists several processes or other objects may
+ * be split into one for each. The alerts and `baton_problems` both begin with this list.
  */
 function statusFindings({ status, recent, unheard }: StatusFacts): Finding[] {
   // The status lists only the first few of `unheard`, so those problems are replaced by the whole list.

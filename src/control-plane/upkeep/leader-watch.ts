@@ -28,8 +28,9 @@ export class LeaderWatch {
   readonly #replica: Replica;
   readonly #sender: Sender;
   /**
-   * One channel for each receiver of alerts, which sends its messages. The key is the ciphertext of the
-   * receiver's URL, which is new whenever the receiver is replaced.
+   * The channels that send the messages, one for each receiver of alerts that is not paused and does not have
+   * the format `heartbeat`. The key is the ciphertext of the receiver's URL, which is new whenever the
+   * receiver is replaced.
    */
   #channels = new Map<string, Channel>();
   #timer: Timer | undefined;

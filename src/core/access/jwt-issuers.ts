@@ -90,9 +90,10 @@ export function isIssuer(configured: string, named: unknown): boolean {
 }
 
 /**
- * Returns the scopes of a rule, as a client must ask the issuer for them. Entra writes a short name into its
- * tokens, but takes a request for that name as one for Microsoft Graph. It needs the application's URI or id
- * in front (https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc).
+ * Returns the scopes of a rule, except patterns with a `*`, as a client must ask the issuer for them. Entra
+ * writes a short name into its tokens, but takes a request for that name as one for Microsoft Graph. It needs
+ * the application's URI or id in front
+ * (https://learn.microsoft.com/en-us/entra/identity-platform/scopes-oidc).
  * @param resource the URL that the client calls
  */
 export function scopesToRequest({ issuer, audience = [], claims = {} }: JwtRule, resource = ''): string[] {

@@ -6,9 +6,9 @@
  * A revision's scale is its number of sandboxes. The stable window is the period over which the autoscaler
  * averages the load.
  *
- *   BC1  A revision gets a further sandbox when, for several seconds, its sandboxes each use about one core,
- *        have several requests open, and respond. One long request, work without requests and a page load
- *        cause none.
+ *   BC1  A revision gets a further sandbox when, for several seconds, its sandboxes on average use about one
+ *        core, have several requests open, and respond, and if a core is free. One long request, work without
+ *        requests and a page load cause none.
  *   BC2  It keeps the sandboxes that its CPU has needed within the stable window. A new leader needs no
  *        history for that.
  */

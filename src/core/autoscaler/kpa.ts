@@ -54,7 +54,10 @@ export interface KpaDecision {
   readonly desired: number;
   /** The scale by load alone, before any limit. */
   readonly wanted: number;
-  /** The load that the panic window counts: its average, or the present load where that counts at once. */
+  /**
+   * The load that the panic window counts: its average, or the present load if that is higher and counts at
+   * once.
+   */
   readonly panicLoad: number;
   readonly panicUntilMs: number | undefined;
   readonly excessBurst: number;

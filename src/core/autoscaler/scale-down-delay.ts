@@ -1,7 +1,7 @@
 /**
  * Delays a scale-down, for revision-scaler.ts and cpu-scale.ts. The result is the highest scale that was
- * wanted within the delay, so a lower one applies once it has been wanted for the whole delay. A step is one
- * such earlier scale.
+ * wanted within the delay, so a lower one applies once it has been wanted for the whole delay, or a little
+ * later. A step is one such earlier scale.
  */
 import { limits } from '../../lib/limits.ts';
 

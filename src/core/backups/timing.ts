@@ -32,8 +32,8 @@ export function dueMs(
 }
 
 /**
- * Returns the record of a failed backup. The pause before the retry doubles, but ends at the next scheduled
- * time.
+ * Returns the record of a failed backup. The pause before the retry doubles up to an hour, and ends at the
+ * next scheduled time at the latest.
  */
 export function afterFailure(
   timetable: Timetable,

@@ -14,8 +14,8 @@ const NEAR_CALLS = 10_000;
 /** They also receive them each time that the records of open calls have grown by this part of their limit. */
 const BYTES_STEP = 1 / 64;
 /**
- * A function is listed if it has this many calls, or more than `BYTES_STEP` of the free bytes, or is near its
- * limit.
+ * A function with open calls is listed if it has this many, or more than `BYTES_STEP` of the free bytes, or
+ * is near its limit.
  */
 const MANY_CALLS = 1_000;
 /** Once this many functions are listed, one that is merely near its limit is not added. */
@@ -54,7 +54,7 @@ export class BacklogCounts {
     return isUrgent;
   }
 
-  /** The functions that have no room for another call like their present ones. */
+  /** The listed functions that have no room for another call like their present ones. */
   get full(): FunctionUid[] {
     return [...this.#crowded].filter((uid) => placesOf(this.#occupancyOf(uid)) === 0);
   }
