@@ -25,7 +25,7 @@ const BINDS_BYTES: ReadonlySet<string> = new Set([
   'repr-digest',
   'signature',
 ]);
-/** The statuses whose responses have no body, or only a range of one. */
+/** The statuses, other than 304, whose responses have no body, or only a range of one. */
 const UNCHANGED_STATUSES: ReadonlySet<number> = new Set([101, 204, 205, 206]);
 
 /**
@@ -88,8 +88,8 @@ function acceptsGzip(accepted: string): boolean {
 }
 
 /**
- * Whether the request has credentials and comes from another site, as in the BREACH attack. There, a site
- * makes a browser send guesses, and the compressed size shows which one is in the page.
+ * Whether the request has a cookie or a Basic password, and comes from another site, as in the BREACH attack.
+ * There, a site makes a browser send guesses, and the compressed size shows which one is in the page.
  */
 function mayLeakSecret(headers: HeaderList): boolean {
   const hasPassword = /^basic /i.test(headerOf(headers, 'authorization') ?? '');

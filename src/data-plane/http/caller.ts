@@ -57,7 +57,7 @@ export function callerOf(request: Arrived, target: string, functionName: string,
 
 /**
  * Returns the caller as a proxy's headers describe it.
- * @param seen supplies the values that the proxy has not sent, or that are malformed
+ * @param seen supplies the client, host and scheme if the proxy names none, and the end of the prefix
  */
 export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
   const forwarded = firstForwarded(headerOf(headers, 'forwarded') ?? '');
@@ -84,7 +84,10 @@ export function callerByProxy(headers: HeaderList, seen: Caller): Caller {
   };
 }
 
-/** Returns all addresses that proxies have recorded, the client's first, or undefined if there are none. */
+/**
+ * Returns the addresses that proxies have recorded in `X-Forwarded-For`, or else in `Forwarded`, the client's
+ * first. Returns undefined if the request has neither header.
+ */
 export function forwardedFor(headers: HeaderList): string | undefined {
   const fromElement = (element: string): string => firstForwarded(element).get('x-forwarded-for') ?? '';
   return (

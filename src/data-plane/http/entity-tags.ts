@@ -7,7 +7,7 @@
  * `-gzip`, which servers add for their own compression.
  */
 const SUFFIX = '-baton-gzip"';
-/** The request headers that contain tags. `If` is WebDAV's (RFC 4918, section 10.4). */
+/** The request headers from whose tags the suffix is removed. `If` is WebDAV's (RFC 4918, section 10.4). */
 const CONDITIONS: ReadonlySet<string> = new Set(['if-none-match', 'if-match', 'if']);
 
 /** Returns the ETag for the compressed form of a response. A weak tag (`W/"…"`) stays as it is. */

@@ -35,8 +35,9 @@ const STYLE =
 const encoder = new TextEncoder();
 
 /**
- * Whether the request is a browser's navigation. An asynchronous call that runs from the queue has the
- * headers of the browser that submitted it. It does not count, because its response is stored and not shown.
+ * Whether `Sec-Fetch-Dest` marks the request as a browser's navigation to a page. An asynchronous call that
+ * runs from the queue has the headers of the browser that submitted it. It does not count, because its
+ * response is stored and not shown.
  */
 export function wantsPage(request: HeaderList): boolean {
   return (

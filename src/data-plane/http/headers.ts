@@ -92,7 +92,8 @@ export interface Caller {
   /** The addresses that the request came from, separated by commas. */
   readonly client: string;
   /**
-   * The last address in `client` that is not a trusted proxy. It is set only if the request came through one.
+   * The last address that the proxies have recorded and that is not a trusted proxy, or the first if all are
+   * trusted. It is set only if the request came through a trusted proxy.
    */
   readonly realIp?: string;
   /** The authority that the caller used, with the port. Functions build their own URLs from it. */

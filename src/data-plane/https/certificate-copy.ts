@@ -86,7 +86,10 @@ export class CertificateCopy {
     }
   }
 
-  /** Starts a pull if the digest in a beacon differs, or the copy is not saved yet. */
+  /**
+   * Starts a pull if the digest in a beacon differs, or the copy is not saved yet. It starts none during
+   * another pull, or in the pause after one.
+   */
   onDigest(digest: number): void {
     const isCurrent = digest === this.#digest && !this.#isUnsaved;
     if (isCurrent) this.firstPull = 'done';

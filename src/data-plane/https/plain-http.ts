@@ -15,9 +15,9 @@ const HTTPS_PORT = 443;
 const encoder = new TextEncoder();
 
 /**
- * Responds, and returns true, if the request is an ACME challenge. The data plane need not know which
- * certificates are being requested, because the response is only the request's token and the thumbprint (a
- * hash of the key) of the ACME account.
+ * Responds, and returns true, if the request is an ACME challenge and the cluster has an ACME account. The
+ * data plane need not know which certificates are being requested, because the response is only the request's
+ * token and the thumbprint (a hash of the key) of that account.
  */
 export function answersChallenge(request: InboundRequest, thumbprint: string): boolean {
   if (thumbprint === '' || !request.target.startsWith(CHALLENGE_PATH)) return false;

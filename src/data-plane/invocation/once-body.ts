@@ -3,9 +3,9 @@
  * streamed and not stored, so this class records whether reading has begun: after that, the request cannot be
  * sent again.
  *
- * The exception is a small body that is forwarded to the revision's owner, the data plane that alone sends
- * requests to its sandboxes (owner-attempt.ts). Such a body is copied, because the owner may reject the
- * request.
+ * The exception is a small body without trailers that is forwarded to the revision's owner, the data plane
+ * that alone sends requests to its sandboxes (owner-attempt.ts). Such a body is copied, because the owner may
+ * reject the request.
  */
 import type { ByteSink, ByteSource } from '../../ports/byte-stream.ts';
 import { sourceOf } from '../http/byte-source.ts';

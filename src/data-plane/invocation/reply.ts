@@ -99,7 +99,7 @@ export class Reply {
     else this.#stream?.interrupt();
   }
 
-  /** Ends the response with an error. */
+  /** Ends the response with an error, if its body is an `InterruptibleBody` that is still open. */
   cut(): void {
     if (this.#stream?.isOpen !== true) return;
     if (this.#answered) this.#options.observed.bodyBroke(CUT);

@@ -1,8 +1,8 @@
 /**
  * Passes the outcomes of requests to core/dispatch/health.ts, which judges sandboxes, and sends checks: the
- * data plane's own requests to a sandbox. sandbox-attempt.ts and abandoned-requests.ts have a sandbox checked
- * that has left a request without a response for `timeoutMs`, whether or not the caller has waited that long.
- * throttles.ts uses checks to detect overload.
+ * data plane's own requests to a sandbox. For a revision without a concurrency limit, sandbox-attempt.ts and
+ * abandoned-requests.ts may have a sandbox checked that has left a request without a response for
+ * `timeoutMs`, whether or not the caller has waited that long. throttles.ts uses checks to detect overload.
  *
  * A check is meant for the sandbox's HTTP server, and not for the application. The servers of Node and Go
  * reject an unknown expectation without calling the application (RFC 9110, section 10.1.1), and routers have
@@ -103,7 +103,8 @@ export class SandboxChecks {
   }
 
   /**
-   * Checks the sandbox after a request has timed out, unless it has responded to any other meanwhile.
+   * Checks the sandbox after a request has timed out, unless it has responded to any other meanwhile, or no
+   * check is possible now.
    * @param isGrpc whether the request was a gRPC call. Such a call times out only if its sandbox does not
    * even acknowledge a frame, so the timeout itself counts as a failed check.
    */
@@ -156,8 +157,8 @@ export class SandboxChecks {
   }
 
   /**
-   * Waits for the end of a quarantined sandbox, one that gets no more requests. The leader stops it after its
-   * other requests, which take up to `timeoutMs`.
+   * Waits, for a limited time, for the end of a quarantined sandbox, one that gets no more requests. The
+   * leader stops it after its other requests, which take up to `timeoutMs`.
    */
   async untilStopped(address: string, { routing: { timeoutMs }, isProgram }: RoutedRevision): Promise<void> {
     const { clock } = this.#options;

@@ -30,9 +30,10 @@ export class NestedCalls {
   }
 
   /**
-   * Lists each pair of caller and revision once. If there are more than `most`, the newest are listed. In a
-   * chain of functions that call each other, the newest calls are those that have no sandbox yet, and old
-   * streams that stay open must not take their place in the list.
+   * Lists each pair of caller and revision once, for the calls that have been open for `REPORTED_AFTER_MS`.
+   * If there are more than `most`, the newest are listed. In a chain of functions that call each other, the
+   * newest calls are those that have no sandbox yet, and old streams that stay open must not take their place
+   * in the list.
    */
   list(nowMs: number, most: number): NestedCall[] {
     this.#sweep();

@@ -1,7 +1,7 @@
 /**
- * Counts each ended request and each cold start, for parts.ts. The meter counts by revision, for the metrics
- * and for the leader. The history counts by function, for charts. This file decides which revision and which
- * status a request counts for.
+ * Counts the ended requests and the cold starts of known functions, for parts.ts. The meter counts by
+ * revision, for the metrics and for the leader. The history counts by function, for charts. This file decides
+ * which revision and which status a request counts for.
  */
 import { ERRORS } from '../../core/dispatch/retry-table.ts';
 import type { SpecReplica } from '../../core/dispatch/spec-replica.ts';
@@ -48,8 +48,9 @@ const isRefusal = ({ kind, reason }: EndedRequest): boolean =>
   reason !== undefined && !(kind === 'status' && ATTEMPT_ERRORS.has(reason));
 
 /**
- * Counts a request that was rejected before a revision was chosen. It counts for the oldest revision with
- * traffic, so it is not charged to a canary: a new revision that is being tried with part of the traffic.
+ * Counts a request to a known function that was rejected before a revision was chosen. It counts for the
+ * oldest revision with traffic, so it is not charged to a canary: a new revision that is being tried with
+ * part of the traffic.
  */
 function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest): void {
   const { function: name, status, endMs } = ended;
@@ -66,8 +67,8 @@ function countRefusal({ meter, history, specs }: Counters, ended: EndedRequest):
  * file may be tried at several revisions (visit.ts). It then counts for the first that lacked the file.
  * Otherwise the old revision's success would hide that a new one has lost files.
  *
- * Returns undefined if the last response counts instead: it is a server error, or the first revision was only
- * a wrong guess.
+ * Returns undefined if the last response counts instead: no earlier revision lacked the file, that response
+ * is a server error, or the first revision was only a wrong guess.
  */
 function lackingRevision({ missedAt, isOfUnknownBuild }: EndedVisit, status: number): RevisionId | undefined {
   return status >= 500 || (isOfUnknownBuild && status < 400) ? undefined : missedAt[0];

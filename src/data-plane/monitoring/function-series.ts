@@ -177,8 +177,9 @@ function rowsOf({ meter, specs, isPublic }: SeriesSources, loads: ReadonlyMap<Re
 const isInternal = (fn: RoutedFunction | undefined): boolean => fn?.settings?.access === 'internal';
 
 /**
- * Returns the 5xx series of revisions that are routed to, but have no other series. Prometheus' `increase()`
- * needs an earlier sample, so a series that appeared only with its first error would hide that error.
+ * Returns the 5xx series of revisions that are routed to, but have no other series, up to about
+ * `limits.idleSeries` of them. Prometheus' `increase()` needs an earlier sample, so a series that appeared
+ * only with its first error would hide that error.
  */
 function errorsOfOthers({ meter, specs }: SeriesSources, functions: readonly RoutedFunction[]): Sample[] {
   const samples: Sample[] = [];

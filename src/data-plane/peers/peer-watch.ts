@@ -45,7 +45,7 @@ interface PeerWatchOptions {
   readonly peers: Peers;
   /** Is called when the verdict on this peer has changed. */
   readonly onVerdict: (target: ConnectionCheck) => void;
-  /** Is called when the result of {@link PeerWatch.faults} has changed. */
+  /** Is called when a peer may have entered or left the result of {@link PeerWatch.faults}. */
   readonly onFault: () => void;
 }
 
@@ -65,7 +65,8 @@ export class PeerWatch {
   }
 
   /**
-   * Watches a request, and has it transmitted. One that is not safe to repeat may first wait for a probe.
+   * Watches a request, and has it transmitted if its peer is sound. One that is not safe to repeat may first
+   * wait for a probe.
    * @returns the peer, or undefined if it cannot be probed
    */
   add(target: ConnectionCheck | undefined, exchange: Watched, isSafe: boolean): Peer | undefined {
@@ -144,8 +145,8 @@ export class PeerWatch {
   }
 
   /**
-   * Returns the peers that do not respond. A report has room for only some, so those with the most open
-   * requests come first, then the latest.
+   * Returns the watched peers that do not respond, as far as requests may use them. A report has room for
+   * only some, so those with the most open requests come first, then the latest.
    */
   suspicions(): Suspicion[] {
     const { peers } = this.#options;

@@ -39,7 +39,7 @@ export function refuse(
 
 /**
  * Queues the request. One that would need a revision's first sandbox is rejected instead if cold starts are
- * backed up.
+ * backed up, and such requests are frequent.
  * @param queueMs how long the request may wait in the queue
  * @param peerIsAhead whether another data plane has forwarded the request, and has newer endpoints than this
  * one

@@ -77,8 +77,8 @@ export class Listeners {
     const { clock, adminFront, front, publicFront, host } = this.#ports;
     // The other data planes respond to a balancer's checks from now on (OP1).
     if (this.areShared) return adminFront?.close(SHORT_GRACE_MS);
-    // The only data plane keeps accepting until its running requests end, since its successor starts only
-    // after its exit (OP3).
+    // The only data plane keeps accepting until its running requests end, for at most `graceMs`, since its
+    // successor starts only after its exit (OP3).
     const fronts = [front, publicFront?.https, publicFront?.http, host?.relayFront];
     const marks = fronts.flatMap((one) => one?.markRunning?.() ?? []);
     await holdsWithin(clock, () => marks.every((haveEnded) => haveEnded()), {

@@ -92,7 +92,9 @@ export function leadsTo({ name, settings }: RoutedFunction, host: string, table:
   });
 }
 
-/** Returns the address that a path of this host calls, if any. */
+/**
+ * Returns the address that a path of this host calls, if any. A call by `/async-function/` does not count.
+ */
 export function functionAt(host: string, path: string, table: RoutingTable): FunctionName | undefined {
   const found = route(host, path, table);
   return found.kind === 'function' ? found.address : undefined;

@@ -1,8 +1,8 @@
 /**
- * Compresses the parts of an artifact to gzip files on all cores, for parts.ts. A part is one of the archives
- * into which a large artifact is split. Its bytes arrive in blocks, each of which is deflated by itself and
- * ends at a byte boundary. So the results, put one after another, form one ordinary deflate stream (RFC 1951,
- * 3.2.3), which does not depend on the number of threads.
+ * Compresses the parts of an artifact to gzip files on several cores, for parts.ts. A part is one of the
+ * archives into which a large artifact is split. Its bytes arrive in blocks, each of which is deflated by
+ * itself and ends at a byte boundary. So the results, put one after another, form one ordinary deflate stream
+ * (RFC 1951, 3.2.3), which does not depend on the number of threads.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';

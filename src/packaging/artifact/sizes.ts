@@ -88,7 +88,7 @@ function packageSizes(contents: Contents): ReadonlyMap<string, number> {
 }
 
 /**
- * Returns a notice for each large top-level directory.
+ * Returns a notice for each large top-level directory that .batonignore can exclude.
  * @param isOptional whether .batonignore can exclude a directory of this name
  */
 export function sizeNotices(

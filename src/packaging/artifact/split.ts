@@ -20,8 +20,8 @@ const KIB = 1_024;
  */
 const ENTRY_BYTES = 64;
 /**
- * The bytes of files in one part, by the kind of file. Each part costs synced writes on all replicas, so
- * files that change rarely get large parts.
+ * The usual limit on the bytes in one part, by the kind of file. A larger file is a part of its own. Each
+ * part costs synced writes on all replicas, so files that change rarely get large parts.
  */
 const PART_BYTES = { source: 768 * KIB, generated: 768 * KIB, installed: 4_096 * KIB, binary: 8_192 * KIB };
 /** All parts grow by this factor until their number is within the limit. */

@@ -12,7 +12,10 @@ import type { WorkCopy } from './step.ts';
 /** These are large, and only tools read them. */
 const CACHES = new Set(['cache', '.cache', '.yarn']);
 
-/** Runs a build. If it fails, the files of earlier builds that it has deleted return. */
+/**
+ * Runs a build. If it fails, the files of earlier builds that it has deleted return, except for links, caches
+ * and installed packages.
+ */
 export async function keepingOutput(
   mirror: Mirror,
   { scratch }: WorkCopy,

@@ -1,6 +1,7 @@
 /**
- * Gives a work copy its sources and its packages. It keeps the last installation only if a new one would give
- * the same files.
+ * Gives a work copy its sources and its packages. It keeps the last installation if a new one seems to give
+ * the same files. The rules below are those of a deployment, and `installInPlace` applies fewer under `baton
+ * dev`.
  *
  * Packages are installed again, into an empty copy, in these cases:
  * - A manifest, a lock file, a patch or a local package has changed.

@@ -20,7 +20,7 @@ export type FileDigests = Readonly<Record<string, string>>;
 
 /**
  * Returns the digests of the configuration files at the top of the project and of its workspace, and in their
- * `.config`.
+ * `.config`. Files above `MAX_BYTES` are left out.
  * @param mirror the list of the project's sources, which maps each to its path in the build's copy
  */
 export function configurationDigests(mirror: Mirror, { root, directory }: WorkCopy): FileDigests {

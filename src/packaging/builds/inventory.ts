@@ -1,7 +1,8 @@
 /**
- * Lists the files that an installation has made in a work copy, so that each build begins with exactly these
- * and the sources. installation.ts takes this inventory after it has installed, and restores it when it
- * reuses the installation. Hooks are the project's own install scripts.
+ * Lists the files that an installation has made in a work copy, so that a later build can begin with these
+ * and the sources. Only Python's bytecode in .venv and the named caches stay besides. installation.ts takes
+ * this inventory after it has installed, and restores it when it reuses the installation. Hooks are the
+ * project's own install scripts.
  *
  *   BI1  All other files are removed, so no tool finds the record of an earlier build without its output.
  *   BI2  If a listed file has changed, the installation is not used again.
@@ -42,7 +43,10 @@ type Listed = readonly [path: string, version: string, completeAtMs?: number];
 export interface Inventory {
   /** The paths that the installation has added, each directory after its content. */
   readonly added: readonly Listed[];
-  /** The sources whose copies the installation has changed, such as a lock file or a generated client. */
+  /**
+   * The sources whose copies the installation has changed, such as a lock file or a generated client. The
+   * output of the hooks is left out (BI3).
+   */
   readonly rewritten: readonly Listed[];
 }
 
@@ -125,7 +129,7 @@ export async function restoreInventory(
   return undefined;
 }
 
-/** Returns the first listed file that has changed or is gone. */
+/** Returns the first path of `added` that has changed or is gone. */
 export function firstChanged(mirror: Mirror, { added }: Inventory): string | undefined {
   return added.find(([path, version]) => versionOf(mirror, path) !== version)?.[0];
 }

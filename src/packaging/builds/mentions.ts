@@ -7,14 +7,19 @@ import { headOf, statOf } from '../files/source.ts';
 
 const READ_BYTES = 4_194_304;
 
-/** Returns the names that are a whole word in one of the files. */
+/**
+ * Returns the names that are a whole word in one of the files. Only names of letters, digits and `_` count.
+ */
 export function mentionedIn(files: readonly string[], names: readonly string[]): readonly string[] {
   const open = new Set(names.filter((name) => /^\w+$/.test(name)));
   const pattern = new RegExp(`\\b(?:${[...open].join('|')})\\b`, 'g');
   return matchesIn(files, pattern, open);
 }
 
-/** Returns the names of files that end a quoted path in one of the files. */
+/**
+ * Returns the names of files that end a quoted path in one of the files. Only names of letters, digits, `_`,
+ * `.` and `-` count.
+ */
 export function quotedIn(files: readonly string[], names: readonly string[]): readonly string[] {
   const open = new Set(names.filter((name) => /^[\w.-]+$/.test(name)));
   const pattern = new RegExp(`(?<=['"\`/])(?:${[...open].join('|').replaceAll('.', '\\.')})(?=['"\`])`, 'g');

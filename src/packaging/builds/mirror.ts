@@ -72,7 +72,10 @@ export class Mirror {
     return relative(this.#target, place);
   }
 
-  /** Lists the sources, without installed packages and the hidden directories of tools that Git ignores. */
+  /**
+   * Lists the sources. It leaves out, among others, withheld paths, .git, installed packages, the records of
+   * tools, and hidden directories that Git ignores.
+   */
   async read(paths: readonly string[], isWithheld: (path: string) => Promise<boolean>): Promise<void> {
     const parents = paths.flatMap((path) => ancestorsOf(dirname(path)).toReversed());
     for (const at of parents.filter((parent) => contains(this.#base, parent)))
@@ -131,7 +134,10 @@ export class Mirror {
     return stat && versionText(stat);
   }
 
-  /** Returns the relative paths of the files that were written since they were copied. */
+  /**
+   * Returns the relative paths of the copied files whose mode, size or modification time differs from their
+   * source's.
+   */
   changedCopies(): readonly string[] {
     return [...this.#sources].flatMap(([path, source]) => {
       const copy = source.isFile() ? lstatSync(this.at(path), { throwIfNoEntry: false }) : undefined;

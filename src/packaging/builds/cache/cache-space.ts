@@ -66,8 +66,9 @@ export function trimCache(cache: string, maxBytes: number = limitOf(cache)): voi
 }
 
 /**
- * Removes an entry's content. The state file, which records a complete installation of packages, is removed
- * first. So the remains of an interrupted removal are not taken for an installation.
+ * Removes an entry's content, except for its lock, its marker and its users. The state file, which records a
+ * complete installation of packages, is removed first. So the remains of an interrupted removal are not taken
+ * for an installation.
  */
 export function emptyEntry(entry: string): void {
   const content = entriesOf(entry).filter(({ name }) => ![LOCK, MARKER, USERS].includes(name));

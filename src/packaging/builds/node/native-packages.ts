@@ -22,7 +22,10 @@ export function withDependencies(directories: readonly string[]): ReadonlySet<st
   return found;
 }
 
-/** Returns the directories of the installed packages that a package's manifest declares. */
+/**
+ * Returns the directories of a package's installed dependencies, including optional and peer dependencies,
+ * but not `devDependencies`.
+ */
 export function dependenciesOf(directory: string): readonly string[] {
   const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(directory);
   const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });

@@ -66,7 +66,10 @@ export async function packagesMismatch(project: Project): Promise<string | undef
   return foreign && `${manifestOf(foreign).name ?? basename(foreign)} was not installed for ${target}`;
 }
 
-/** Returns a reason if an installed package has another version than the lock file gives it. */
+/**
+ * Returns a reason if an installed package has another version than the lock file gives it. Only the lock
+ * files of `LOCK_ENTRIES` are read.
+ */
 async function lockMismatch(directory: string, installed: readonly string[]): Promise<string | undefined> {
   const root = workspaceOf(directory) ?? directory;
   const { lock = '' } = await managerOf(root);
@@ -86,8 +89,8 @@ async function lockMismatch(directory: string, installed: readonly string[]): Pr
 }
 
 /**
- * Compares the installed versions with the ranges in package.json. An override replaces the range of a
- * dependency, so with overrides only the lock file is checked.
+ * Compares the installed versions with the ranges of `dependencies` in package.json. An override replaces the
+ * range of a dependency, so with overrides, or any setting under `pnpm`, only the lock file is checked.
  */
 function rangeMismatch(directory: string): string | undefined {
   const root = manifestOf(workspaceOf(directory) ?? directory);

@@ -61,14 +61,17 @@ export interface NodeBuild extends Pick<RunOptions, 'env'> {
 }
 
 /**
- * Returns the names of a directory's dependencies. At the root of a workspace, they include those of its
- * members.
+ * Returns the names under `dependencies` in a directory's package.json. At the root of a workspace, they
+ * include those of its members.
  */
 export function declaredDependencies(directory: string): readonly string[] {
   return [directory, ...membersOf(directory)].flatMap((at) => Object.keys(manifestOf(at).dependencies ?? {}));
 }
 
-/** Whether the packages in package.json were installed, or there are none. */
+/**
+ * Whether the packages in package.json seem to be installed, or there are none. Any node_modules or .pnp.cjs
+ * in the project or at the root of its workspace counts as an installation.
+ */
 export function hasNodePackages({ directory, packages }: Project): boolean {
   const places = [directory, workspaceOf(directory) ?? directory];
   const dependencies = declaredDependencies(directory);
@@ -151,7 +154,7 @@ export async function nodeSteps(project: Project, build: NodeBuild = {}): Promis
   };
 }
 
-/** Returns the packages that a manifest names by a directory. */
+/** Returns the paths of the packages that a manifest names with `file:` or by a relative path. */
 function localPackages(directory: string): readonly string[] {
   const { dependencies, devDependencies, optionalDependencies } = manifestOf(directory);
   return Object.values({ ...dependencies, ...devDependencies, ...optionalDependencies })
@@ -204,9 +207,9 @@ function hookSteps(directory: string, root: string, program: string): readonly S
 }
 
 /**
- * Returns the directories with output of the user's earlier builds, which a fresh clone lacks. They are left
- * out of the copy in which baton builds. Few builds remove their output first, so that of a deleted source
- * would stay.
+ * Returns the directories of `USUAL_OUTPUTS` that Git ignores and that seem to have output of the user's
+ * earlier builds, which a fresh clone lacks. They are left out of the copy in which baton builds. Few builds
+ * remove their output first, so that of a deleted source would stay.
  */
 function earlierOutput(directory: string): readonly string[] {
   const { scripts = {} } = manifestOf(directory);

@@ -17,7 +17,7 @@ const ANSWER = 'production-packages.json';
 
 /**
  * Returns the directories of the packages for production, with links resolved. There are none if no package
- * manager has run.
+ * manager has run. All installed packages count if the manager was not asked, or gave no answer.
  */
 export function productionPackages({ scratch }: WorkCopy): readonly string[] {
   const file = join(scratch, ANSWER);
@@ -44,7 +44,8 @@ export async function installAndAsk(
 }
 
 /**
- * Returns the directories of all packages of a project and its members, also in the stores of pnpm and Bun.
+ * Returns the directories of the packages that are installed for a project and its members, also in the
+ * stores of pnpm and Bun. Links to packages are skipped.
  */
 export function installedPackages(root: string): readonly string[] {
   const packages: string[] = [];

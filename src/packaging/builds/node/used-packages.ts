@@ -110,7 +110,10 @@ export class UsedPackages {
     }
   }
 
-  /** Returns the names of the packages that a package loads, found by reading its code. */
+  /**
+   * Returns the names of the packages that a package may load, found by reading its code. After a build, only
+   * the certain imports of a used package count.
+   */
   #undeclared(path: string, name: string, isUsed: boolean): readonly string[] {
     const { isBuilt, tools } = this.#project;
     if (isBuilt) return isUsed && tools.length > 0 ? certainImports(path) : [];

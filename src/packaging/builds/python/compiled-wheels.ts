@@ -21,7 +21,10 @@ export function isCompilerVariable(name: string): boolean {
   return OF_COMPILERS.test(name);
 }
 
-/** Whether a package in the directory's `.venv` was compiled from its source. */
+/**
+ * Whether a package in the directory's `.venv` was compiled from its source. Only those for Linux are
+ * recognized.
+ */
 export function hasCompiledWheels(directory: string): boolean {
   const pathsIn = (path: string): readonly string[] => entriesOf(path).map(({ name }) => join(path, name));
   return pathsIn(join(directory, '.venv/lib'))

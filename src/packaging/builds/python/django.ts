@@ -84,8 +84,8 @@ function manifestIn(file: string): { readonly paths?: Readonly<Record<string, un
 }
 
 /**
- * Runs collectstatic, first without the secrets, and then with placeholders for them. Those are only the
- * second attempt, because settings may select a remote storage if a secret is set.
+ * Runs collectstatic without the secrets, and if that fails, again with placeholders for them. Those are only
+ * the second attempt, because settings may select a remote storage if a secret is set.
  */
 async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
   const command = [

@@ -37,7 +37,8 @@ export function restoreWorkersEnvironment({ scratch, directory }: WorkCopy): voi
 }
 
 /**
- * Runs some work with an environment that this machine can load.
+ * Runs some work with an environment that this machine can load, or with the workers' if none can be
+ * installed.
  * @param fallback this machine's version of Python, if it lacks the workers'
  */
 export async function withOwnPackages(

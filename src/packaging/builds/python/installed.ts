@@ -4,7 +4,7 @@
  * installation instead of deploying the project as it is.
  *
  * An environment whose interpreter the workers may lack is installed again too. For a remote cluster, only an
- * interpreter in /usr/bin counts as present.
+ * interpreter in /usr/bin or /bin counts as present.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';

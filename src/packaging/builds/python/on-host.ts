@@ -69,7 +69,8 @@ function lacksDjangoPackage(directory: string, names: readonly string[]): boolea
 
 /**
  * Returns the listed packages that this machine lacks, and whether an import is missing. A file that cannot
- * be parsed counts as a missing import. The result is undefined if this machine has no Python.
+ * be parsed counts as a missing import. The result is undefined if this machine's `python3` is missing or
+ * fails.
  */
 function missingOnHost(
   directory: string,
@@ -96,7 +97,7 @@ function missingOnHost(
   }
 }
 
-/** Asks this machine's Python for packages and modules. Returns undefined if there is no Python. */
+/** Asks this machine's `python3` for packages and modules. Returns undefined if that is missing or fails. */
 function lookUp(
   directory: string,
   packages: readonly string[],

@@ -107,8 +107,8 @@ function recordIn(result: string): Recorded | undefined {
 }
 
 /**
- * Returns the content of the files that describe the package, and the directories of its Python packages, by
- * whose names a backend finds the modules.
+ * Returns the content of the files that describe the package, and the directories of its top-level Python
+ * packages, by whose names a backend finds the modules.
  */
 function descriptionsIn(directory: string): readonly string[] {
   const files = entriesOf(directory).filter((entry) => entry.isFile() && DESCRIPTIONS.test(entry.name));
