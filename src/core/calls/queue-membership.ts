@@ -99,8 +99,8 @@ function waitNamingDown(reason: string, { members, up }: QueueView): QueueStep {
 }
 
 /**
- * Returns a step that removes a server which was given up (QM5), or undefined if the usual steps can
- * continue.
+ * Returns a step towards the removal of a server which was given up (QM5), or undefined if the usual steps
+ * can continue.
  */
 function forcedStep(
   { up, leader, members, quorum, stream }: QueueView,

@@ -58,7 +58,8 @@ export class CallQueue {
   /**
    * Returns the waiting call to assign next, which is usually the one that is due first. A call that found no
    * free sandbox is due again after a pause. If the function's calls run one at a time, such a call stays
-   * first during that pause, so later calls overtake only a call that has failed.
+   * first during that pause, so later calls overtake only a call whose record has an error, such as that of a
+   * failed attempt.
    */
   next(concurrency: number): OpenCall | undefined {
     const oldest = this.byAge.first;

@@ -254,7 +254,7 @@ export class CallScheduler {
   /**
    * Compares the calls that a runner reports with those assigned to it. A call that is missing `MISSES` times
    * in a row waits again, an unassigned one is given to the runner, and any other that is not the runner's is
-   * aborted there.
+   * aborted there, unless its record names the runner.
    */
   #reconcile(runner: Runner, present: ReadonlySet<CallId>): void {
     for (const call of runner.calls) {
@@ -269,7 +269,7 @@ export class CallScheduler {
     }
   }
 
-  /** Assigns the calls that are due, and returns the messages to send to the data planes. */
+  /** Assigns due calls as far as the limits allow, and returns the messages to send to the data planes. */
   takeOrders(nowMs: number): [to: DataPlaneId, orders: Orders][] {
     for (
       let queue = this.#timers.first;

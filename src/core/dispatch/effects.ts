@@ -10,10 +10,10 @@ import type { Ticket } from './ticket.ts';
 
 /**
  * - `queue-full`: the queue is at its limit.
- * - `no-capacity`: the deadline passed while the request was queued.
+ * - `no-capacity`: the deadline passed before the request got a slot, or the data plane shuts down.
  * - `rerouted`: the revision was deleted or has no traffic any more, and the request must be routed again.
  * - `not-owner`: another data plane forwarded the request here, but this one does not dispatch for the
- *   revision.
+ *   revision, or shuts down.
  */
 export type RejectReason = 'queue-full' | 'no-capacity' | 'rerouted' | 'not-owner';
 

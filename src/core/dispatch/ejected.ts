@@ -4,9 +4,10 @@
  * again after a pause. dispatcher.ts and health.ts decide when to eject, and this class changes the phases
  * and times the pauses.
  *
- * An endpoint has `refused` a connection, is `silent` because it did not react to a check (a test request),
- * or is an `outlier` because it fails more often than the revision's other sandboxes. A `failing` one is an
- * outlier that has not recovered. A `quarantined` one has a request that can never be ended.
+ * An endpoint has `refused` a connection, is `silent` because it did not react to a check (a test request) or
+ * keeps timing out, or is an `outlier` because it fails more often than the revision's other sandboxes. A
+ * `failing` one is an outlier that has not recovered. A `quarantined` one has a request that can never be
+ * ended.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';

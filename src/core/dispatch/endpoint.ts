@@ -19,7 +19,7 @@ import type { Verdict } from './peer.ts';
  * - `withdrawing`: it takes no new requests, and those in flight finish.
  * - `refused`: it refused a connection, and is tried again later.
  * - `checking`: it left a request without a response for its timeout. Others are used until its check ends.
- * - `silent`: it failed the check. Others are used while its replacement starts.
+ * - `silent`: it failed the check, or keeps timing out. Others are used while its replacement starts.
  * - `outlier`: it fails while its siblings succeed (outliers.ts). Only its sessions reach it during a pause.
  * - `failing`: it is an outlier that has not recovered. Others are used while its replacement starts.
  * - `quarantined`: it has a slot that can never be freed. It is not used again, even if it is withdrawn and

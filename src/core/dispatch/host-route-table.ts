@@ -90,7 +90,7 @@ export class HostRouteTable {
   }
 
   /**
-   * Finds the function for a request, or returns undefined if the host has no routes.
+   * Finds the function for a request, or returns undefined if neither the host nor its wildcard has routes.
    * @param host the host name in lower case, without port and final dot
    * @param target the path, which begins with a slash, and the query
    */

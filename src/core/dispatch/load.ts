@@ -2,9 +2,9 @@
  * Measures the load of one revision in a data plane between two reports to the leader: the mean number of
  * requests in flight, as a whole number. Each `RevisionDispatch` has one meter.
  *
- * The rounding error of a report is carried over to the next one. So the sum over time is exact, and short
- * requests are neither lost nor counted as a whole interval. The first activity after a pause of `QUIET_MS`
- * is reported as at least 1, so that a revision with rare calls does not count as idle.
+ * The rounding error of a report is carried over to the next one. So the sum over time is nearly exact, and
+ * short requests are neither lost nor counted as a whole interval. The first activity after a pause of
+ * `QUIET_MS` is reported as at least 1, so that a revision with rare calls does not count as idle.
  */
 const QUIET_MS = 5_000;
 

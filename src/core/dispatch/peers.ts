@@ -90,7 +90,7 @@ export class Peers {
     return [...this.#peers.values()];
   }
 
-  /** Forgets the peers that have had no request and no check for long. */
+  /** Forgets the peers that have had no request and no check for long, except those in `watched`. */
   sweep(nowMs: number, watched: { has(peer: Peer): boolean }): void {
     if (nowMs - this.#sweptMs < FORGOTTEN_MS) return;
     for (const [key, peer] of this.#peers) {

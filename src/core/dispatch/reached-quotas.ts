@@ -24,8 +24,8 @@ export class ReachedQuotas {
   }
 
   /**
-   * Names a quota of the function that was reached while the request waited, if there is one. The text is for
-   * callers, so it has no figures.
+   * Names a quota of the function that was reached while the request waited or shortly before, if there is
+   * one. The text is for callers, so it has no figures.
    */
   explain(name: string, arrivedMs: number): string | undefined {
     for (const quota of this.#byPrefix.values())

@@ -14,8 +14,8 @@ import { RevisionDispatch } from './revision-dispatch.ts';
 import { countStreams } from './streams.ts';
 
 /**
- * The wait of the oldest queued request is reported once it is this long. If it is shorter, the leader has
- * probably seen the queue begin, and can time the wait itself.
+ * The wait of the oldest queued synchronous request is reported once it is this long. If it is shorter, the
+ * leader has probably seen the queue begin, and can time the wait itself.
  */
 const LONG_WAIT_MS = 1_000;
 

@@ -11,9 +11,9 @@
  *
  *   RT1  The choice is by weight, whether or not the revision has a ready sandbox. Its share of the requests
  *        starts one.
- *   RT2  New routes are followed once an endpoint is known for each revision that gains traffic. Until then
- *        the previous routes stay in use, as long as one of their endpoints is known and none of their
- *        revisions is deleted.
+ *   RT2  New routes are followed once an endpoint is known for each revision that gains traffic and takes
+ *        requests. Until then the previous routes stay in use, as long as one of their endpoints is known and
+ *        none of their revisions is deleted.
  *   RT3  If routes change several times before they can be followed, only the last change counts.
  *   RT4  One endpoint is not enough for traffic that many endpoints served. A revision's share would need its
  *        part of the endpoints that served when the routes changed. The revision takes over once it has half

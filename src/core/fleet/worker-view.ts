@@ -25,8 +25,9 @@ const NO_ARTIFACTS: ReadonlySet<Digest> = new Set();
 const NO_CAPACITY: WorkerCapacity = { cpuMillis: 0, memoryMiB: 0, sandboxes: 0 };
 
 /**
- * The change of one sandbox. `before` is undefined if it is new to this view, and `after` if the worker does
- * not have it.
+ * The change of one sandbox. `before` is undefined if it is new to this view, and `after` if an inventory or
+ * a restart shows that the worker does not have it. If the worker reports its end, `after` has the state
+ * `gone`.
  */
 export interface SandboxChange {
   readonly before: SandboxStatus | undefined;
@@ -44,7 +45,7 @@ export interface MergeResult {
   readonly refused: 'older' | 'duplicate' | undefined;
   /** Whether the report is of a new incarnation, so that all sandboxes of the earlier one are gone. */
   readonly restarted: boolean;
-  /** Whether the inventory became complete with this report. */
+  /** Whether this report completes an inventory, or shows that the worker has never run anything. */
   readonly inventoried: boolean;
 }
 

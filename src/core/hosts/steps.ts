@@ -38,7 +38,10 @@ export interface Wait {
 
 export type Step = Decision | Wait;
 
-/** Describes the hosts that have not applied this version yet, or returns undefined if there are none. */
+/**
+ * Describes the first few awaited hosts that have not applied this version yet, or returns undefined if there
+ * are none.
+ */
 export type Laggards = (version: number) => string | undefined;
 
 /**

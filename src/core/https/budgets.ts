@@ -1,7 +1,8 @@
 /**
  * Budgets model Let's Encrypt's rate limits (https://letsencrypt.org/docs/rate-limits/) as token buckets. An
- * order is a request for a certificate, and steps.ts delays one that would exceed a limit. A bucket is stored
- * in the replicated state as the time at which it is full again, so a full one needs no row.
+ * order is a request for a certificate, and steps.ts delays one that would exceed a limit, unless the account
+ * ignores rate limits. A bucket is stored in the replicated state as the time at which it is full again, so a
+ * full one needs no row.
  */
 import { limits } from '../../lib/limits.ts';
 

@@ -1,7 +1,7 @@
 /**
  * The results of checking whether a host name leads to this cluster. steps.ts requires that before it asks a
- * certificate authority for a certificate, which is called an order. host-check.ts does the checks. The
- * results are not replicated, so a new leader checks again.
+ * certificate authority for a certificate, which is called an order, unless the account skips checks.
+ * host-check.ts does the checks. The results are not replicated, so a new leader checks again.
  */
 
 export interface CheckResult {

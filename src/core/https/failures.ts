@@ -3,8 +3,8 @@
  * obtaining one host name's certificate. A backoff delays the order of one host, and a pause delays all
  * requests. Both are replicated, so they outlast failovers and restarts.
  *
- * A `Retry-After` with 429 or 503 holds for all hosts, unless the authority's message names the host or its
- * domain.
+ * A `Retry-After` with 429 or 503 usually holds for all hosts. The exception is a rate limit whose message
+ * shows that it concerns the host or its domain.
  */
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../../lib/limits.ts';

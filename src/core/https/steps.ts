@@ -151,7 +151,10 @@ export class Steps {
     return this.#uploadEndMs(host) > this.#facts.wallMs;
   }
 
-  /** Returns why no certificate can be ordered for the host, or undefined if one can. */
+  /**
+   * Returns why the host's name, or the limit on tags and previews, rules out an order, or undefined if
+   * neither does.
+   */
   #obstacleTo({ host, isTag }: WantedHost): string | undefined {
     if (host.startsWith('*.')) return 'a wildcard cannot be ordered';
     const refusal = this.#refusalOf(host);

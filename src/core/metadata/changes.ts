@@ -272,7 +272,9 @@ function withPrevious(
   return { ...next, previous: at === -1 ? [...next.previous, before] : next.previous.slice(0, at) };
 }
 
-/** Returns the current record if the next one has the same revisions, routes, tags, settings and canary. */
+/**
+ * Returns the current record if the next one has the same latest revision, routes, tags, settings and canary.
+ */
 function changed(current: FunctionRecord | undefined, next: FunctionRecord): FunctionRecord {
   if (current === undefined || current.revisions.at(-1) !== next.revisions.at(-1)) return next;
   const isSame = (['routes', 'tags', 'settings', 'canary'] as const).every(

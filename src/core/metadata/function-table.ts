@@ -1,8 +1,8 @@
 /**
  * The replicated table of functions, with their revisions, routes, tags and settings (table.ts describes the
- * interface). It checks each command against the limits, the quotas and the host routes of other functions.
- * changes.ts computes the next record. The table also indexes the archives of code that revisions use, so
- * that replicas know which to keep.
+ * interface). It checks commands such as deployments against the limits, the quotas and the host routes of
+ * other functions. changes.ts computes the next record. The table also indexes the archives of code that
+ * revisions use, so that replicas know which to keep.
  *
  * Routes divide a function's traffic among its revisions, whereas a host route leads a host name to the
  * function. A quota limits all functions whose names begin with a prefix, and an API token may be limited to

@@ -11,7 +11,8 @@
  *
  *   OR1  A command chooses values only if it is applied, but then even if it changes nothing
  *        (order-values.ts).
- *   OR2  An earlier command is refused if it would change a value that a later one has chosen.
+ *   OR2  An earlier command is refused if it would change a value that a later one has chosen. A restore, and
+ *        a command without `isRefusable`, are exempt.
  *   OR3  Rows outlive their function, until `limits.orderedDeletions` further functions or previews are
  *        deleted.
  *   OR4  A choice of traffic is tentative until its routes have served and its canary has ended, and then

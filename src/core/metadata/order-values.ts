@@ -38,7 +38,10 @@ function settingText(record: State, name: SettingName): string {
   return canonical(name === 'preview' ? settings.preview?.allowCalls : settings[name]);
 }
 
-/** Returns the values that the command would change if it were applied now. */
+/**
+ * Returns the values that the command would change if it were applied now. A deletion counts as changing all
+ * values, and the creation of a function only its existence and its traffic.
+ */
 export function valuesToChange(current: State, command: FunctionCommand, { stated }: Order): ValueName[] {
   if (command.kind === 'delete-function') return current === undefined ? [] : [...VALUE_NAMES];
   if (current === undefined) return ['existence', 'traffic'];

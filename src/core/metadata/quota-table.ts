@@ -68,8 +68,9 @@ export class QuotaTable implements ReplicatedTable<Command, Snapshot> {
   }
 
   /**
-   * Returns why the change of a function exceeds a quota, or undefined if it fits. A change that adds nothing
-   * passes, so the functions of a lowered quota can still be deployed.
+   * Returns why the change of a function exceeds a quota, or undefined if it fits. A change that reserves no
+   * more than before passes, so the functions of a lowered quota can still be deployed. The exception is a
+   * new revision that alone needs more than both the limit and that reservation.
    * @param earlier other changes that count as applied
    */
   refusal(

@@ -37,7 +37,10 @@ export interface ReplicatedTable<Command extends Mutation, Snapshot extends obje
    * of two releases agree during an upgrade.
    */
   hash(): Lanes;
-  /** Returns the commands that recreate its present rows in another cluster. */
+  /**
+   * Returns the commands that recreate its present rows in another cluster. A table may leave out some rows,
+   * or all.
+   */
   backup(): Iterable<BackupEntry>;
 }
 

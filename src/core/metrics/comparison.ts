@@ -5,7 +5,7 @@
  *
  *   CP1  There is no verdict before each side has `limits.canaryRequests` requests.
  *   CP2  `worse` needs strong evidence, because the leader repeats the test after every report.
- *   CP3  `acceptable` needs evidence too. A lack of evidence for `worse` is not enough.
+ *   CP3  For errors, `acceptable` needs evidence too. A lack of evidence for `worse` is not enough.
  */
 import { limits } from '../../lib/limits.ts';
 import { errorRateOf, type Outcomes, type Responses } from '../model/messages/request-counts.ts';

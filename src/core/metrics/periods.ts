@@ -19,7 +19,7 @@ const MIN_CURRENT_MS = 5_000;
 const TOLERANCE = 0.1;
 
 export interface Period {
-  /** With `partial`, some data plane lacks the period, so the counts are lower bounds. */
+  /** With `partial`, some data plane lacks the period or a part of it, so the counts are lower bounds. */
   readonly coverage: 'complete' | 'partial' | 'unknown';
   readonly durationMs?: number;
   readonly rate?: number;

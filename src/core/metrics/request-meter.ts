@@ -82,9 +82,9 @@ export class RequestMeter {
 
   /**
    * Counts a request that baton refused before it chose a revision. It is filed under `main`, the function's
-   * revision with the most traffic. The leader gets such errors and the refusals of a rate limit, separately
-   * from the revision's own results. Other refusals, such as a scanner's 401s, would only dilute the
-   * function's error rate.
+   * revision with the most traffic. The leader gets the refusals with a status from 500 up and those of a
+   * rate limit, separately from the revision's own results. Other refusals, such as a scanner's 401s, would
+   * only dilute the function's error rate.
    */
   refused(main: RevisionId, status: number, ms: number, nowMs: number): void {
     const metered = this.#touch(main, nowMs);

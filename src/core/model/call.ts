@@ -23,7 +23,7 @@ export const isOpen = ({ state }: Pick<CallHead, 'state'>): boolean =>
 
 /** The function key `async`, with defaults filled in for all fields but `maxBacklog`. */
 export interface AsyncPolicy {
-  /** The number of failed attempts after which a call is a dead letter. */
+  /** The number of failed attempts after which a call is a dead letter at the latest. */
   readonly attempts: number;
   /** The pause after the first failure. It doubles with each further one, up to `maxBackoffMs`. */
   readonly backoffMs: number;
@@ -110,11 +110,14 @@ export interface CallHead {
   readonly origin?: FunctionUid | undefined;
   /** The size of the record. It is set only in records that were read by following the store's changes. */
   readonly storedBytes?: number | undefined;
-  /** The HTTP status of the last attempt, or 0 if there is none. */
+  /**
+   * The HTTP status of the last attempt that had a response, or 0 if there is none. It is 413 for a message
+   * that was too large to store.
+   */
   readonly status: number;
-  /** Why the last attempt failed, or why the call was cancelled. */
+  /** Why the last attempt failed, or why the call was postponed, given up or cancelled. */
   readonly error: string;
-  /** Whether the response's body was too large to store. */
+  /** Whether the response's body was not stored, because it was too large or the queue was nearly full. */
   readonly isTruncated: boolean;
   /** When the call ended. It is 0 while the call is open. */
   readonly endedMs: number;
@@ -159,8 +162,8 @@ export interface CallResponse {
 }
 
 /**
- * An open call has the request, a succeeded one the response, a dead letter both, and a cancelled call
- * neither.
+ * An open call has the request, a succeeded one the response, a dead letter usually both, and a cancelled
+ * call neither.
  */
 export interface CallContent {
   readonly request?: CallRequest | undefined;
