@@ -32,7 +32,10 @@ export interface WorkerConfig {
   readonly trialLifetimeMs: number;
   /** How long sandboxes may finish their requests when the worker stops. With 0, they are killed at once. */
   readonly drainGraceMs: number;
-  /** How long a stopping worker first waits for the asynchronous calls in its sandboxes. */
+  /**
+   * How long a stopping worker first waits for the asynchronous calls in its sandboxes. It does not wait for
+   * them if `drainGraceMs` is 0.
+   */
   readonly callGraceMs: number;
   /**
    * Whether the worker leaves the cluster for good when it stops. It then first has its sandboxes replaced on

@@ -1,8 +1,8 @@
 /**
  * Sends the output of a worker's sandboxes to an external log collector, one batch at a time.
  * output-keeper.ts passes it each line. Lines wait in a bounded queue, and functions share the room in each
- * batch. If the collector is slow, the function with the most output loses lines first. A batch that fails is
- * dropped, and its lines are counted.
+ * batch. If the collector is slow, the function with the most waiting output usually loses lines first. A
+ * batch that fails is dropped, and its lines are counted.
  */
 import type { LogOwner } from '../core/model/messages/query.ts';
 import { LineQueues, sizeOfLine } from '../core/worker/line-queues.ts';

@@ -23,7 +23,10 @@ import { OutputExport } from './output-export.ts';
 const EVERY_MS = 1_000;
 /** A write also runs after this long without one, so that old lines expire even if no new ones come. */
 const IDLE_MS = 60_000;
-/** When the buffer has grown by this size, it is written without waiting for the timer. */
+/**
+ * When the buffer has grown by this size, it is written without waiting for the timer, unless a write is
+ * running or the last one has failed.
+ */
 const URGENT_SIZE = 1_048_576;
 /**
  * The longest time for one search. The leader waits only briefly for a reply, so a longer search returns the

@@ -321,7 +321,10 @@ export class CallerConnection implements Carrier {
       : `${date}connection: keep-alive\r\nkeep-alive: timeout=${Math.floor(options.idleTimeoutMs / 1_000)}\r\n`;
   }
 
-  /** Whether the rest of the request's body stays unread, because it is too large or may never come. */
+  /**
+   * Whether the rest of the request's body stays unread, because it is too large, has an unknown length, or
+   * may never come.
+   */
   #leavesRest({ upload, isStalled }: Inbound): boolean {
     return upload !== undefined && !upload.isComplete && (isStalled || !upload.isWorthReading);
   }

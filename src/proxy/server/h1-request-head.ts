@@ -9,7 +9,10 @@ import { type Head, ProtocolError, REFUSALS } from '../common/h1-head.ts';
 
 export interface RequestHead {
   readonly method: string;
-  /** The path and query (the origin form), even if the caller has sent an absolute URL. */
+  /**
+   * The path and query (the origin form), even if the caller has sent an absolute URL. With OPTIONS, it may
+   * also be `*`.
+   */
   readonly target: string;
   /** The requested host in lower case, without its port. */
   readonly host: string;
@@ -21,7 +24,10 @@ export interface RequestHead {
   readonly keepAlive: boolean;
   /** Whether the caller waits for `100 Continue` before it sends the body. */
   readonly expectsContinue: boolean;
-  /** The protocol to which the caller asks to change. */
+  /**
+   * The protocol to which the caller asks to change. It is undefined if that upgrade is ignored
+   * (`otherProtocol`), as it is in HTTP/1.0.
+   */
   readonly upgrade: string | undefined;
 }
 
@@ -44,7 +50,7 @@ const HOST = /^(?:[a-z0-9_.~-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/;
 const LENGTH = /^[0-9]{1,15}$/;
 /** Matches a target that is an absolute URL, and captures the `s` of https, the authority, and the rest. */
 const ABSOLUTE = /^http(s?):\/\/([^/?#]+)([/?].*)?$/i;
-/** The accepted methods, which are those that sandboxes on Node can parse. */
+/** The methods that sandboxes on Node can parse. These are accepted, except for CONNECT. */
 const KNOWN: ReadonlySet<string> = new Set(METHODS);
 const PROTOCOL = /^[!#$%&'*+\-./^_`|~0-9A-Za-z]+$/;
 /**

@@ -48,8 +48,8 @@ export class H2Inbound implements InboundRequest, ByteSink {
   readonly #callers: Callers;
   readonly #readAhead: ReadAhead;
   /**
-   * The response's head until it is sent. It is sent only when it is known whether a body follows, because a
-   * gRPC error must be a head that also ends the stream.
+   * The response's head until it is sent. It may wait until the body's source has been started. If the body
+   * has then ended without data or trailers, the head also ends the stream, as that of a gRPC error must.
    */
   #head: OutgoingHttpHeaders | undefined;
   #hasTrailers = false;

@@ -9,7 +9,7 @@ import { MAPPED_IPV4 } from '../../core/access/client-address.ts';
 export type ProxyHeader =
   /**
    * `bytes` is the header's length, and `source` is the caller's address. `source` is undefined for the
-   * balancer's own connection, and for a caller without an IP address.
+   * balancer's own connection, and for a caller that does not use TCP over IPv4 or IPv6.
    */
   | { readonly kind: 'complete'; readonly bytes: number; readonly source: string | undefined }
   | { readonly kind: 'absent' | 'incomplete' | 'malformed' };

@@ -35,8 +35,8 @@ export class PublicCertificates {
    *
    * The server has no default certificate. Node would add the chosen certificate beside the default, and
    * OpenSSL would prefer a default with an EC key to a chosen one with an RSA key. Without a default, the
-   * handshake for an unknown host fails. A caller that names no host gets the first file's certificate, which
-   * is set while the protocol is negotiated (ALPN).
+   * handshake for an unknown host fails. A caller that names no host gets the first file's certificate if it
+   * negotiates a protocol (ALPN), because the certificate is set in that step.
    */
   serverOptions(protocols: readonly string[]): TlsOptions {
     const files = this.#files;

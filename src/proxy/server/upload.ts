@@ -8,8 +8,8 @@ import { ChunkedDecoder } from '../common/h1-chunks.ts';
 import type { RequestHead } from './h1-request-head.ts';
 
 /**
- * The largest body that is read and discarded after an early response. Up to this size, that takes less time
- * than opening a new connection.
+ * The largest body that is read and discarded after an early response, so that its connection can be reused.
+ * Up to this size, that takes less time than opening a new connection.
  */
 const SMALL_BODY_BYTES = 262_144;
 
