@@ -32,8 +32,8 @@ export interface Turn {
 }
 
 /**
- * A search scores this many workers, like kube-scheduler's minFeasibleNodesToFind. More cost time, and hardly
- * improve the choice.
+ * A search usually ends after this many workers that fit (PL4), like kube-scheduler's minFeasibleNodesToFind.
+ * More cost time, and hardly improve the choice.
  */
 export const SCORED = 100;
 /** A random choice draws this many times before it looks at all workers. */
@@ -217,8 +217,8 @@ export class Placer {
 }
 
 /**
- * Chooses the emptiest worker. If the code is slow to fetch, one that has it is preferred, as by
- * kube-scheduler's ImageLocality.
+ * Chooses the emptiest of the searched workers, in the least crowded failure domain. If the code is slow to
+ * fetch, one that has it is preferred, as by kube-scheduler's ImageLocality.
  */
 function leastAllocatedFirst<T extends Candidate>(choice: Choice<T>): T | undefined {
   const { workers, holders, request, anywhere, holding } = choice;

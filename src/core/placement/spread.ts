@@ -73,7 +73,10 @@ export class Spread {
     return (inZone * MAX_EVEN + onHost) * MAX_EVEN + onWorker;
   }
 
-  /** Whether the worker's zone or host has siblings, so that a search for an even placement should go on. */
+  /**
+   * Whether a search should go on, because the siblings are still spread evenly (FD1) and the worker's host
+   * or named zone has some.
+   */
   isShared(worker: Located): boolean {
     if (this.#most === 1) return false;
     return this.#hosts.has(hostOf(worker)) || (Boolean(worker.zone) && this.#zones.has(worker.zone));

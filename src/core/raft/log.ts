@@ -52,7 +52,10 @@ export class RaftLog {
     return this.#snapshot;
   }
 
-  /** Returns the entry's term, or undefined if the entry is compacted or beyond the end. */
+  /**
+   * Returns the entry's term, or undefined if the entry is beyond the end or compacted. The term of the last
+   * compacted entry is still known.
+   */
   termAt(index: number): number | undefined {
     if (index === this.#mark.index) return this.#mark.term;
     return this.#entries[index - this.#mark.index - 1]?.term;

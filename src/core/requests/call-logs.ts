@@ -24,8 +24,8 @@ const LAST_OUTPUT_MS = 1_000;
 /** A cold start below this needs no explanation. */
 const SLOW_START_MS = 500;
 /**
- * A call id of at least this length also matches in a line's text, because a program may print its
- * `X-Call-Id` itself. A shorter one would also occur by chance.
+ * A call id of at least this length also matches in the text of a line without a call id, because a program
+ * may print its `X-Call-Id` itself. A shorter one would also occur by chance.
  */
 const MIN_QUOTED_CHARS = 8;
 /** Matches a terminal's colours, cursor movements and links. dashboard/src/lib/log-text.ts hides the same. */

@@ -11,7 +11,7 @@ export interface Share {
   readonly function: string;
   /** The records, oldest first. The list is never empty. */
   readonly records: NumberedRecord[];
-  /** No request that arrived at or after this time has lost its record. */
+  /** This share has lost no record of a request that arrived at or after this time. */
   completeSinceMs: number;
 }
 

@@ -19,8 +19,9 @@ import { MAX_SKEW_MS } from '../clock/cluster-time.ts';
 import type { Schedule, SchedulePolicy } from '../model/functions/trigger.ts';
 
 /**
- * A tick waits at most this long for a previous call that a failover has delayed. That is below the grace, so
- * that it is not missed by waiting.
+ * A tick waits at most this long for a previous call that a failover has delayed, counted from the tick's
+ * time or from the later beginning of the leader's term. That is below the grace, so that it is not missed by
+ * waiting.
  */
 const HOLD_MS = (limits.tickGraceMs * 2) / 3;
 const HOLD_POLL_MS = 50;

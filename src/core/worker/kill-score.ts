@@ -19,14 +19,12 @@ export const KILLED_FIRST = 1_000;
 /** The score of a further sandbox that `min` or a deployment has asked for. */
 const FURTHER = 850;
 /**
- * The score of a function that has just arrived, as from a lost host. It is killed before those that were
- * here.
+ * The score of a task, or of a revision's oldest sandbox on this worker, for its first `NEWCOMER_MS`. So a
+ * function that has just arrived, as from a lost host, is killed before those that were here.
  */
 const NEWCOMER = 750;
 const NEWCOMER_MS = 60_000;
-/**
- * The score of the only sandbox of a revision, of a task, and of a template, whose end would end its clones.
- */
+/** The score of such a task or sandbox after that time, and of a template, whose end would end its clones. */
 export const KILLED_LAST = 600;
 
 export interface Standing {

@@ -142,7 +142,7 @@ export class LogBuffer {
     this.#saving = undefined;
   }
 
-  /** Takes the records of the lines that did not fit the buffer. */
+  /** Takes the records of the lines that did not fit the buffer, except those of the uid 0. */
   takeDropped(): DroppedLines[] {
     const dropped = [...this.#dropped.values()].filter(({ uid }) => uid !== TRIALS);
     for (const { uid } of dropped) this.#dropped.delete(uid);

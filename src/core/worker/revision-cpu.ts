@@ -1,7 +1,7 @@
 /**
  * Estimates whether the serving sandboxes of one revision use all the CPU that they can get on this worker.
- * The revision is then saturated, and start-queue.ts delays further sandboxes, which would only take CPU from
- * these. Each sample counts the runnable threads of one sandbox, and the sandboxes take turns.
+ * The revision is then saturated, and start-queue.ts may delay further sandboxes, which would only take CPU
+ * from these. Each sample counts the runnable threads of one sandbox, and the sandboxes take turns.
  */
 import type { SandboxId } from '../../lib/ids.ts';
 

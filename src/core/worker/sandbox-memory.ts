@@ -12,7 +12,7 @@ const NOTABLE_GROWTH = 1.25;
 
 interface Measured {
   usedMiB: number;
-  /** The lowest measurement since the sandbox became ready. */
+  /** The lowest measurement since the sandbox became ready, including the last one of its start. */
   leastMiB: number;
 }
 
@@ -21,8 +21,8 @@ interface Sizes {
   sumMiB: number;
   largestMiB: number;
   /**
-   * The lowest measurement of a ready sandbox, or infinity if there is none. It is reported as `least`: the
-   * memory that a start of the revision needs at least.
+   * The lowest measurement of a ready sandbox that was not resumed from a pause, or infinity if there is
+   * none. It is reported as `least`: the memory that a start of the revision needs at least.
    */
   leastMiB: number;
 }

@@ -145,7 +145,10 @@ export class StartMemory {
     return isLacking && nowMs - sinceMs >= LASTING_LACK_MS;
   }
 
-  /** Returns the size that a start needs (SM1). The oldest sibling has had the most time to grow. */
+  /**
+   * Returns the size that a start needs (SM1). The oldest sibling has had the most time to grow. Without a
+   * figure from the leader or a sibling, the size is the declared one or a guess.
+   */
   #sizeOf(revision: string, { sizeMiB = 0, spec }: SizedStart): number {
     const oldest = this.oldestOf(revision);
     const siblingMiB = (oldest === undefined ? undefined : this.#probe.usedMiB(oldest)) ?? 0;

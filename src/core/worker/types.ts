@@ -30,7 +30,8 @@ export interface WorkerCoreOptions {
   readonly heartbeatMs: number;
   /**
    * A trial is killed unless the leader has made it a sandbox of the new revision (adopted it) within this
-   * time. Its leader is then probably gone.
+   * time plus the revision's `startTimeoutMs`. Its leader is then probably gone. A report of the start's
+   * progress begins the time anew.
    */
   readonly trialLifetimeMs: number;
   /** The highest fence in the worker's state file. */

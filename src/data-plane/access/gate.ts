@@ -6,8 +6,8 @@
  * A caller identifies itself with a key, a JWT or a voucher: a signed proof that the request comes from a
  * function or from the holder of an API token. An internal function is hidden from callers without a voucher.
  *
- *   GA1  The order of the checks is: visibility, origin, credential, body size, rate limit. So only callers
- *        with a credential use up a limit.
+ *   GA1  The order of the checks is: visibility, origin, credential, body size, rate limit. So a caller that
+ *        lacks a required credential uses up no limit.
  *   GA2  An outsider gets nothing from an internal function's settings: no CORS header, no 413 and no 429.
  *   GA3  The decision needs only this data plane's tables and, for a JWT, the issuer's last key set.
  */

@@ -23,7 +23,8 @@ export function usualKeyOf(headers: HeaderList): string | undefined {
 }
 
 /**
- * Returns the texts that have the form of a key: in any header, as the user or the password, or in the query.
+ * Returns up to `MAX_OFFERED` texts that have the form of a key: in any header, as the user or the password,
+ * or in the query.
  */
 export function otherKeysOf({ headers, target }: InboundRequest): string[] {
   const texts = [...headers.map(plainValueOf), target.split(/\?(.*)/s)[1] ?? ''];

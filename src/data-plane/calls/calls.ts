@@ -72,14 +72,14 @@ export class Calls {
     );
   }
 
-  /** Takes the first step of a stop: running calls finish, and no others start. */
+  /** Takes the first step of a stop: running calls get time to finish, and no others start. */
   async finish(onWait: (running: number) => void): Promise<void> {
     await this.#parts?.runner.finish(this.#options.config.callGraceMs, onWait);
   }
 
   /**
-   * Takes the second step of a stop, and resolves when no call runs here any more. Requests are served until
-   * {@link close}.
+   * Takes the second step of a stop, and resolves when no call runs here any more, or after `graceMs`.
+   * Requests are served until {@link close}.
    */
   async drain(graceMs: number): Promise<void> {
     this.#parts?.waits.stop();

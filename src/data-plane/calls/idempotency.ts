@@ -15,15 +15,19 @@ import type { CallRequest } from '../../core/model/call.ts';
 /** Returns a pattern for header names that contain one of these words. */
 const words = (list: string): RegExp => new RegExp(`(?:^|[-_])(?:${list})(?:$|[-_])`);
 
-/** Matches standard headers, and those that baton or a proxy sets. They are ignored (IK2). */
+/** Matches many standard headers, and those that baton or common proxies set. They are ignored (IK2). */
 const TRANSPORT =
   /^(?:host|accept(?:-.*)?|user-agent|content-(?:type|language|encoding|md5|digest)|cache-control|pragma|priority|prefer|origin|referer|dnt|via|cdn-loop|baggage|b3|newrelic|idempotency-key|postman-token|x-scheme|x-client-ip|x-original-forwarded-for|sec-.*|x-requested-with|x-real-ip|true-client-ip|x-forwarded-(?:for|host|port|proto|prefix|scheme|server|ssl)|x-(?:baton|envoy|b3|datadog|stainless)-.*|cf-(?:ray|visitor|connecting-ip|ipcountry)|x-amz-cf-id|x-azure-ref)$/;
-/** Matches headers that change between the tries of one client and name nobody. They are ignored (IK2). */
+/**
+ * Matches headers that change between the tries of one client. They are ignored (IK2), unless they match
+ * `CREDENTIAL` too.
+ */
 const PER_TRY = words(
   '(?:request|correlation|invocation|delivery|span)-?id|trace[a-z0-9]*|retry|retries|attempts?|try|date|time|timestamp|timeout|deadline|nonce|delivery|request-start|sdk-request',
 );
 /**
  * Matches headers that usually name a user. They select the call, so that each user has their own keys (IK1).
+ * One that matches `PER_TRY` too goes into the fingerprint instead.
  */
 const CREDENTIAL = words(
   'auth[a-z0-9]*|cookie|[a-z0-9]*key|[a-z0-9]*token|jwt|secret|password|session[a-z0-9]*|user[a-z0-9]*|email|principal|identity|tenant[a-z0-9]*|account[a-z0-9]*|customer[a-z0-9]*|org|organization|cert[a-z0-9]*',

@@ -2,8 +2,9 @@
  * Compresses a function's response with gzip, if rules.ts allows that (ADR 85). It is the last stage of the
  * response: observed-request.ts calls it, in the data plane that the caller has reached.
  *
- * A body that has already arrived is compressed whole, and any other as a stream (gzip-body.ts). The deflater
- * is the port that does the compression. While it is busy, responses stay uncompressed.
+ * A body that has already arrived, without trailers, is compressed whole, or stays plain if it is very small.
+ * Any other is compressed as a stream (gzip-body.ts). The deflater is the port that does the compression.
+ * While it is busy, responses stay uncompressed.
  */
 import type { ByteSource } from '../../ports/byte-stream.ts';
 import type { Deflater } from '../../ports/deflater.ts';

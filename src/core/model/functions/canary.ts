@@ -14,7 +14,9 @@ export interface CanaryPlan {
   readonly stepMs: number;
 }
 
-/** A canary is `canceled` if a deployment or a change of traffic has ended it. */
+/**
+ * A canary is `canceled` if a deployment or a change of traffic has ended it without giving it all traffic.
+ */
 export const CANARY_STATES = ['running', 'completed', 'rolled-back', 'canceled'] as const;
 
 /**
@@ -27,7 +29,10 @@ export interface Canary extends CanaryPlan {
   /** The index of the current step, or of the one in which the canary ended. */
   readonly step: number;
   readonly state: (typeof CANARY_STATES)[number];
-  /** The evidence for the last verdict, or the cause of a cancellation. It is empty in the first step. */
+  /**
+   * The evidence for the last verdict, or how a user has ended the canary. It is empty while the first step
+   * runs.
+   */
   readonly reason: string;
 }
 

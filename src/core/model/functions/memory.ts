@@ -36,7 +36,7 @@ export function memoryLimitOf({ memoryLimitMiB, resources }: MemoryKeys): number
   return Math.max(MEMORY_LIMIT_MIB, Math.ceil(LIMIT_OVER_MEMORY * resources.memoryMiB));
 }
 
-/** Returns the declared size, or undefined if the function has not set `memory`. */
+/** Returns the declared size, at most `memoryLimit`, or undefined if the function has not set `memory`. */
 export function declaredMiB(sandbox: MemoryKeys): number | undefined {
   const { resources, memoryLimitMiB = Infinity } = sandbox;
   const isDeclared = isSet({ sandbox }, 'resources.memoryMiB');
@@ -51,7 +51,10 @@ export function unmeasuredMiB(sandbox: MemoryKeys): number {
   return declaredMiB(sandbox) ?? Math.min(sandbox.memoryLimitMiB ?? Infinity, LARGE_APPLICATION_MIB);
 }
 
-/** Returns the size of all that a jail (an isolated sandbox) may write. These files count as its memory. */
+/**
+ * Returns the space for the files that a jail (an isolated sandbox) writes outside its volumes. These files
+ * count as its memory.
+ */
 export function scratchMiBOf(sandbox: MemoryKeys & { readonly scratchMiB?: number | undefined }): number {
   return sandbox.scratchMiB ?? Math.max(limits.jailWritableMiB, Math.floor(memoryLimitOf(sandbox) / 2));
 }

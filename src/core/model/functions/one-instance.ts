@@ -1,6 +1,6 @@
 /**
- * A function with a writable directory volume runs as one instance, unless its user has chosen otherwise: a
- * program that rewrites its files would lose the writes of a second one
+ * A function that serves requests and has a writable directory volume runs as one instance, unless its user
+ * has chosen otherwise: a program that rewrites its files would lose the writes of a second one
  * (docs/internals/adr/0078-stop-first.md).
  *
  * A volume is a directory of the host that a function mounts. With `stopFirst`, a sandbox stops before the

@@ -94,7 +94,10 @@ export function isSet(spec: Parts, key: FilledKey): boolean {
     : setKeys.split(' ').includes(key);
 }
 
-/** Returns the filled keys, and those that their defaults depend on, in the form of a document. */
+/**
+ * Returns a part of the specification in the form of a document. It includes the filled keys, and
+ * `keepPausedMs`, on which one of their defaults depends.
+ */
 export function filledKeysOf({ sandbox, routing, scaling }: Parts): Document {
   const { resources, keepPausedMs } = sandbox;
   return { resources, keepPausedMs, ...routing, ...scaling };

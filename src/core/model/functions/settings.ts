@@ -39,8 +39,8 @@ export interface Preview {
 }
 
 /**
- * Each value is JSON, in the canonical form of its key in a function document. A setting at its default is
- * absent.
+ * Each value is JSON, in the canonical form of its key in a function document. A setting is absent if its
+ * value is the `default` of its row in `SETTINGS`.
  */
 export interface FunctionSettings extends AccessSettings {
   readonly routes?: readonly HostRoute[];

@@ -24,7 +24,7 @@ export interface TableDigest {
   readonly low: number;
 }
 
-/** A beacon lists a cold start once requests have waited this long for it. */
+/** A beacon may list a cold start once requests have waited this long for it (slow-starts.ts). */
 export const SLOW_START_MS = 3_000;
 
 /**
@@ -37,8 +37,8 @@ export interface Beacon {
   /** The digest of the confirmed entries as of `endpointSeq`. */
   readonly digest: TableDigest;
   /**
-   * Every data plane has written the endpoint batches up to this one to its table file. It is absent if there
-   * is no such batch.
+   * The data planes have written the endpoint batches up to this one to their table files. Removed and long
+   * silent ones do not count (stored-seq.ts). It is absent if there is no such batch.
    */
   readonly storedSeq?: number | undefined;
   readonly specIndex: number;
@@ -72,7 +72,10 @@ export interface Beacon {
    * are any. Data planes may send their sandboxes fewer requests at a time (throttle.ts).
    */
   readonly computing?: { readonly revisions: readonly RevisionId[] } | undefined;
-  /** The revisions whose requests wait for a slow cold start, if there are any. */
+  /**
+   * The revisions whose requests wait for a slow cold start, up to a limit, if there are any. Those whose
+   * user has set `queueTimeoutMs` are left out.
+   */
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
   /**
    * The withdrawn sandboxes whose open responses and WebSockets must end now, because other callers wait for

@@ -82,8 +82,9 @@ export interface SandboxResults {
 }
 
 /**
- * A data plane sends this every 250 ms by default, and at once when an acknowledgement changes. A revision
- * that is missing from `loads` has no load on this data plane.
+ * A data plane sends this every 250 ms by default, less often while it is idle, and soon after an
+ * acknowledgement changes. A revision that is missing from `loads` has no load on this data plane. Lists that
+ * would not fit the message are cut or left out (`reportBounds`).
  */
 export interface DataPlaneReport {
   readonly kind: 'report';
@@ -112,7 +113,8 @@ export interface DataPlaneReport {
   readonly busy?: { readonly rows: readonly SandboxUse[] } | undefined;
   /**
    * The endpoints that it has stopped using, because they refused a connection, did not react to a test
-   * request, or kept failing while the revision's other sandboxes succeeded.
+   * request, or kept failing while the revision's other sandboxes succeeded. Last come those on unreachable
+   * workers, if their revisions have queued requests.
    */
   readonly refused: readonly SandboxId[];
   /** How many of `refused` kept failing. They come first. */
@@ -124,7 +126,10 @@ export interface DataPlaneReport {
    * leader replaces them.
    */
   readonly quarantined: readonly SandboxId[];
-  /** The revisions with a concurrency limit that this data plane owns. */
+  /**
+   * The revisions with a concurrency limit that this data plane owns. If they do not fit one report,
+   * successive reports rotate through them.
+   */
   readonly owned: readonly RevisionId[];
   /**
    * The functions whose newest division of traffic it does not use yet. One of their revisions lacks

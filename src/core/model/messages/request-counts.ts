@@ -40,8 +40,8 @@ export interface Latencies {
 }
 
 /**
- * Requests that baton refused before it chose a revision. They count for the function, and for none of its
- * revisions.
+ * Requests that baton refused before it chose a revision, with a server error or for a rate limit. They count
+ * for the function, and for none of its revisions.
  */
 export interface Refusals extends Latencies {
   /** The refusals with a status of 500 or above. Only they have latencies. */

@@ -29,8 +29,9 @@ export interface MemoryUsage {
   /** The use of each revision's largest sandbox. */
   readonly largest: readonly number[];
   /**
-   * The lowest use of a ready sandbox of each revision, or 0 if none is ready. For a clone, it includes the
-   * template, the process from which it was forked. A start needs at least this.
+   * The lowest use of a ready sandbox of each revision that was not resumed from a pause, or 0 if there is
+   * none. For a clone, it includes the template, the process from which it was forked. A start needs at least
+   * this.
    */
   readonly least: readonly number[];
 }
@@ -144,7 +145,7 @@ export interface WorkerInventory {
   readonly part: number;
   readonly parts: number;
   readonly sandboxes: readonly SandboxStatus[];
-  /** The first part has all artifacts; the others have none. */
+  /** The first part has the artifacts, up to the same limit as in a hello. The other parts have none. */
   readonly artifacts: readonly Digest[];
 }
 
