@@ -2,7 +2,7 @@
  * Reads the wrangler file, which is the configuration of a Cloudflare Worker
  * (https://developers.cloudflare.com/workers/wrangler/configuration/). kinds/worker.ts plans the function
  * from it. A file with bindings, which connect a Worker to Cloudflare's products such as KV, is refused,
- * because baton lacks those.
+ * because baton lacks those. Variables and the binding of `assets` are accepted.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';

@@ -11,7 +11,8 @@ import { isForDevelopment, isPython } from '../files/references.ts';
 import { PythonModules } from '../python/probe.ts';
 
 /**
- * Whether the code or its command names a package of this machine's `python3`.
+ * Whether a required import of the code, or a word of its command, names a package of this machine's
+ * `python3`.
  * @param start the command line that starts the code
  */
 export function usesHostPackages(directory: string, start: string): boolean {

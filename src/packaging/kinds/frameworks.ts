@@ -245,7 +245,7 @@ function isOfFramework(project: Project, { finished }: Layout, path: string): bo
 
 /**
  * Returns the start of Next.js's standalone output. That lacks the static files, so they are copied into it
- * (https://nextjs.org/docs/app/api-reference/config/next-config-js/output).
+ * if the directory is baton's copy (https://nextjs.org/docs/app/api-reference/config/next-config-js/output).
  */
 function nextServer({ directory }: Project, isCopy: boolean): Start | undefined {
   const standalone = join(directory, '.next/standalone');

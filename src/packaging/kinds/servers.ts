@@ -42,7 +42,9 @@ export async function serverModuleOf(project: Project): Promise<string | undefin
   return named === undefined || (await isForBrowser(project, named)) ? undefined : named;
 }
 
-/** Returns the script that a page loads: directly, or as the usual entry of a bundler. */
+/**
+ * Returns the directory's entry, or else its module with the name of a server, if index.html loads that file.
+ */
 export function pageScriptOf(project: Project): string | undefined {
   const script = firstFileOf(project) ?? moduleNamed(project, SERVERS);
   return script !== undefined && pagesDirectory(project.directory, script) !== undefined ? script : undefined;
@@ -84,7 +86,8 @@ export async function hasServer(project: Project, hasBuiltSite = false): Promise
   const { directory } = project;
   const line = declaredLine(project) ?? '';
   const calls = expandedCalls(project);
-  // A start script that serves a finished build counts as a server if it can run as it is.
+  // A start script that serves a finished build counts as a server if it can run as it is, no build is asked
+  // for, and the project has no entry.
   const servesBuild =
     hasBuiltSite &&
     calls.some(

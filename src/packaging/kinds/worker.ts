@@ -27,7 +27,10 @@ import type { Project } from './project.ts';
 import { hasServer } from './servers.ts';
 import { expandedCalls, runsNode } from './declared.ts';
 
-/** The frameworks that frameworks.ts builds for Node, regardless of a wrangler file. */
+/**
+ * The frameworks that frameworks.ts builds for Node, even beside a wrangler file, unless `--kind` selects
+ * this row.
+ */
 const FRAMEWORKS = ['next', 'nuxt', 'astro', '@sveltejs/kit'];
 /** The keys of a wrangler file that change the code, and that baton's bundler does not read. */
 const NOT_APPLIED = ['define', 'alias'];
