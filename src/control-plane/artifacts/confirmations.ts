@@ -3,8 +3,8 @@
  * artifacts.ts uses it, so that a deployment right after an upload need not ask the members again.
  *
  *   AC1  Confirmations of another term do not count, because members may have lost their disks since.
- *   AC2  A confirmation is valid for `keepMs`, far shorter than members keep an artifact that no function
- *        names (sweeper.ts).
+ *   AC2  A confirmation is valid for `keepMs`, less than half the time for which members keep an artifact
+ *        that no function names (sweeper.ts).
  *   AC3  The cache has at most `digests` confirmations. Without one, the members are asked again.
  */
 import { assert } from '../../lib/assert.ts';

@@ -289,7 +289,8 @@ export class CallScheduler {
     return runners.map((runner) => {
       const { assigned, aborted, withdrawn, ended, round } = runner;
       Object.assign(runner, { assigned: [], aborted: [], withdrawn: [], ended: [], round: 0 });
-      // The next roll call repeats whatever does not fit the message.
+      // The next roll call repeats the aborts and withdrawals that do not fit the message. A data plane that
+      // misses the notice of an end finds it by polling the store.
       const most = limits.callsPerDataPlane;
       const stops = { aborted: aborted.slice(0, most), withdrawn: withdrawn.slice(0, most) };
       return [runner.id, { backlogs, assigned, round, ended: ended.slice(0, limits.callWaiters), ...stops }];

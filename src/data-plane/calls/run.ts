@@ -302,8 +302,8 @@ export class CallRun {
   }
 
   /**
-   * Fails the attempt if its response is still open when the call exceeds `maxAge`. The function's `timeout`
-   * ends with the headers, and a response body has no limit of its own.
+   * Fails the attempt if its response is still open after `afterMs`, and the call has exceeded `maxAge`. The
+   * function's `timeout` ends with the headers, and a response body has no limit of its own.
    */
   #endWhenTooOld(head: CallHead, afterMs: number): void {
     const { clock } = this.#context;

@@ -29,7 +29,10 @@ export interface LambdaProject extends Declarations {
 const SERVERLESS_FILES = ['serverless.yml', 'serverless.yaml'];
 const FILES = ['template.yaml', 'template.yml', ...SERVERLESS_FILES];
 const MARK = /AWS::Serverless|^["']?provider["']?:/m;
-/** The keys that only describe, name, or define values for other keys. Not applying them needs no warning. */
+/**
+ * The keys that baton does not need here: descriptions, names, values for other keys, and settings for AWS
+ * such as the architecture. Not applying them needs no warning.
+ */
 const DESCRIPTIVE = new Set([
   ...['AWSTemplateFormatVersion', 'Transform', 'Description', 'Parameters', 'Outputs', 'Tags', 'DependsOn'],
   ...['FunctionName', 'Name', 'Architectures', 'MemorySize', 'BuildProperties'],
