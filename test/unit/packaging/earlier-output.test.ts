@@ -16,7 +16,7 @@ it('a failed build deletes no earlier output, and the next good one does', async
 
   rmSync(join(path, 'src/page.html'));
   writeFileSync(join(path, 'src/main.js'), 'exit 1');
-  await expect(packaged()).rejects.toThrow(/build/);
+  await expect(packaged()).rejects.toThrow(/failed with exit code 1/);
   expect(readdirSync(output)).toEqual(['main.js', 'page.html']);
 
   writeFileSync(join(path, 'src/main.js'), '');
