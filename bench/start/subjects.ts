@@ -1,5 +1,6 @@
 /**
- * What is started: a JavaScript function and an image with BusyBox' static server, and the same two by hand.
+ * The subjects of the benchmark: a JavaScript function, an image with BusyBox's static server, and the same
+ * two without baton.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';

@@ -13,8 +13,8 @@ const ROOM = 2;
 export const MEMORY_MIB = 128;
 export const CPU_MILLIS = 10;
 /**
- * What a function may take beyond the longest execution, and a request beyond its function: longer than it
- * may wait in a queue.
+ * The time that a function may take beyond the longest execution, and a request beyond its function. It
+ * exceeds the longest wait in a queue.
  */
 export const SLACK_MS = 60_000;
 

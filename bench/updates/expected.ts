@@ -20,8 +20,8 @@ export interface Span {
 
 export class ExpectedAnswers {
   /**
-   * What the revisions with traffic answer: as created, then by each command; undefined while it is under
-   * way.
+   * The responses of the revisions with traffic: at the creation, and then after each command. An entry is
+   * undefined while its command runs.
    */
   readonly #texts: (readonly string[] | undefined)[];
   #returned = 0;

@@ -1,6 +1,6 @@
 /**
- * What every proxy of the comparison calls: an nginx that runs as a program in a sandbox, and answers bodies
- * of given sizes.
+ * The upstream of every proxy in the comparison: an nginx that runs as a program in a sandbox, and sends
+ * bodies of given sizes.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 /**
- * What skopeo says when it cannot get an image, as errors with a hint (https://github.com/containers/skopeo).
+ * Turns skopeo's messages about an image that it cannot get into errors with a hint
+ * (https://github.com/containers/skopeo).
  */
 import { BatonError, type ErrorCode } from '../lib/errors.ts';
 import { isLoopbackRegistry } from './image-name.ts';

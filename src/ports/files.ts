@@ -1,5 +1,5 @@
 /**
- * A file system, as far as durable state needs one. What is written is not durable before its file is synced,
+ * A file system, as far as durable state needs one. Written data is not durable before its file is synced,
  * and a name (of a file that was created, renamed or removed) not before its folder is; a crash in between
  * may keep any of it.
  */

@@ -32,7 +32,7 @@ export class DrainingServer {
    */
   constructor(onRequest: RequestListener, isLimited: boolean, onUpgrade?: UpgradeListener) {
     // The data plane in front has its own, configured limits; a pooled connection must not be closed under
-    // it. It is told this time.
+    // it. Responses announce the keep-alive timeout to it.
     const options = {
       keepAliveTimeout: KEEP_ALIVE_MS,
       requestTimeout: 0,
