@@ -4,7 +4,7 @@
  * traffic.
  */
 import { logError } from '../log-error.ts';
-import type { SiteRequest, SiteResponse } from './site-response.ts';
+import type { Field, SiteRequest, SiteResponse } from './site-response.ts';
 
 const HOPS_HEADER = 'x-site-revisions-back';
 /** Each may cost a cold start. */
@@ -35,8 +35,11 @@ export async function earlierScript({
     if (response.status === 200 && cacheControl.includes('immutable')) {
       const type = response.headers.get('content-type') ?? '';
       const body = Buffer.from(await response.arrayBuffer());
-      const own = new Headers({ 'cache-control': cacheControl, 'content-type': type });
-      if (method !== 'HEAD') own.set('content-length', `${body.length}`);
+      const own: Field[] = [
+        ['cache-control', cacheControl],
+        ['content-type', type],
+      ];
+      if (method !== 'HEAD') own.push(['content-length', `${body.length}`]);
       return { status: 200, headers: own, body };
     }
     await response.body?.cancel();

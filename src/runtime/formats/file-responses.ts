@@ -10,7 +10,7 @@ import Negotiator from 'negotiator';
 import parseRange from 'range-parser';
 import type { SiteFile } from '../../lib/formats.ts';
 import { SiteContents, type Encoding } from './site-contents.ts';
-import type { SiteRequest, SiteResponse } from './site-response.ts';
+import { andThen, type Field, type SiteRequest, type SiteResponse, type Soon } from './site-response.ts';
 
 const COMPRESSIBLE = /^text\/|[/+](?:json|xml|javascript|wasm|ttf|otf)\b|icon$/;
 const MIN_COMPRESSED_BYTES = 256;
@@ -23,36 +23,42 @@ export class FileResponses {
     this.#contents = new SiteContents(directory);
   }
 
-  async of(request: SiteRequest, path: string, file: SiteFile, status: number): Promise<SiteResponse> {
+  of(request: SiteRequest, path: string, file: SiteFile, status: number): Soon<SiteResponse> {
     const range = status === 200 ? rangeOf(request, file) : undefined;
     const encoding = range === undefined ? encodingOf(request, file) : undefined;
     const etag = encoding === undefined ? `"${file.hash}"` : `"${file.hash}-${encoding}"`;
-    const headers = new Headers({ 'cache-control': cacheControlOf(file, status) });
-    if (isCompressible(file)) headers.set('vary', 'Accept-Encoding');
+    const headers: Field[] = [['cache-control', cacheControlOf(file, status)]];
+    if (isCompressible(file)) headers.push(['vary', 'Accept-Encoding']);
     if (status === 200) {
-      headers.set('etag', etag);
-      headers.set('accept-ranges', 'bytes');
+      headers.push(['etag', etag]);
+      headers.push(['accept-ranges', 'bytes']);
       if (fresh({ 'if-none-match': request.headers.get('if-none-match') ?? undefined }, { etag }))
         return { status: 304, headers, body: null };
     }
     if (range === 'unsatisfiable') {
-      const refusal = new Headers({ 'content-range': `bytes */${file.bytes}`, 'content-length': '0' });
+      const refusal: Field[] = [
+        ['content-range', `bytes */${file.bytes}`],
+        ['content-length', '0'],
+      ];
       return { status: 416, headers: refusal, body: null };
     }
-    headers.set('content-type', file.type);
-    headers.set('x-content-type-options', 'nosniff');
+    headers.push(['content-type', file.type]);
+    headers.push(['x-content-type-options', 'nosniff']);
     const isHead = request.method === 'HEAD';
-    if (encoding !== undefined) {
-      const body = await this.#contents.compressed(path, file, encoding);
-      headers.set('content-encoding', encoding);
-      headers.set('content-length', `${body.length}`);
-      return { status, headers, body: isHead ? null : body, isCompressed: true };
-    }
+    if (encoding !== undefined)
+      return this.#contents.compressed(path, file, encoding).then((body) => {
+        headers.push(['content-encoding', encoding], ['content-length', `${body.length}`]);
+        return { status, headers, body: isHead ? null : body, isCompressed: true };
+      });
     const span = range ?? { start: 0, end: file.bytes - 1 };
-    if (range !== undefined) headers.set('content-range', `bytes ${span.start}-${span.end}/${file.bytes}`);
-    headers.set('content-length', `${span.end + 1 - span.start}`);
-    const body = isHead ? null : await this.#contents.body(path, file, span);
-    return { status: range === undefined ? status : 206, headers, body };
+    if (range !== undefined) headers.push(['content-range', `bytes ${span.start}-${span.end}/${file.bytes}`]);
+    headers.push(['content-length', `${span.end + 1 - span.start}`]);
+    const content = isHead ? null : this.#contents.body(path, file, span);
+    return andThen<SiteResponse['body'], SiteResponse>(content, (body) => ({
+      status: range === undefined ? status : 206,
+      headers,
+      body,
+    }));
   }
 }
 

@@ -15,7 +15,7 @@ import { clientListener, lambdaListener } from './lambda.ts';
 import { gatewayListener } from './lambda-gateway.ts';
 import { prepareLambda } from './lambda-globals.ts';
 import { Site } from './site.ts';
-import { send, webResponseOf, type SiteRequest } from './site-response.ts';
+import { andThen, send, webResponseOf, type SiteRequest } from './site-response.ts';
 import { asWorker } from './worker.ts';
 
 type Module = Readonly<Record<string, unknown>>;
@@ -92,25 +92,29 @@ function withBindings(
 
 function siteListener(site: Site): RequestListener {
   return (incoming, response) =>
-    void site
-      .serve(siteRequestOf(incoming))
-      .then((found) => send(found, response))
-      .catch((error: unknown) => fail(error, response));
+    void respond(response, () =>
+      andThen(site.serve(siteRequestOf(incoming)), (found) => send(found, response)),
+    );
 }
 
 /** Always a new function: the hooks of the adapter must not replace those of the application. */
 function behindSite(site: Site | undefined, listener: RequestListener): RequestListener {
   if (site === undefined) return (incoming, response) => listener(incoming, response);
   return (incoming, response) =>
-    void site
-      .beforeHandler(siteRequestOf(incoming))
-      .then((file) => (file === undefined ? listener(incoming, response) : send(file, response)))
-      .catch((error: unknown) => fail(error, response));
+    void respond(response, () =>
+      andThen(site.beforeHandler(siteRequestOf(incoming)), (file) =>
+        file === undefined ? listener(incoming, response) : send(file, response),
+      ),
+    );
 }
 
-function fail(error: unknown, response: ServerResponse): void {
-  logError(error);
-  sendFailure(error, response);
+async function respond(response: ServerResponse, work: () => unknown): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    logError(error);
+    sendFailure(error, response);
+  }
 }
 
 /** Leaves the body to the application. */

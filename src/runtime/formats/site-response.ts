@@ -1,9 +1,20 @@
 /**
  * The requests and responses of a site. They are plain data, because a `Response` copies its body, and sends
- * a large or compressed one through a web stream.
+ * a large or compressed one through a web stream. `Headers` would check and sort each field.
  */
 import type { ServerResponse } from 'node:http';
+import { types } from 'node:util';
 import { sendResponse, write } from '../web-handler.ts';
+
+/** A value that is there at once, unless it needs a read. The tracking of calls makes promises costly. */
+export type Soon<T> = T | Promise<T>;
+
+export function andThen<T, Next>(value: Soon<T>, next: (value: T) => Soon<Next>): Soon<Next> {
+  return types.isPromise(value) ? (value as Promise<T>).then(next) : next(value);
+}
+
+/** Its name is in lower case. */
+export type Field = [name: string, value: string];
 
 export interface SiteRequest {
   readonly method: string;
@@ -14,7 +25,7 @@ export interface SiteRequest {
 
 export interface SiteResponse {
   readonly status: number;
-  readonly headers: Headers;
+  readonly headers: Field[];
   /** The bytes belong to the cache. Pieces hold no file descriptor until the first is read. */
   readonly body: Buffer | AsyncGenerator<Buffer, void> | null;
   /** The site has compressed the body. */
@@ -34,7 +45,8 @@ export function webResponseOf({ status, headers, body }: SiteResponse): Response
 export function send(found: SiteResponse, response: ServerResponse): Promise<void> | undefined {
   const { status, headers, body, isCompressed = false } = found;
   // A rule may name an encoding that the file does not have, which only its bytes show.
-  if (!isCompressed && headers.has('content-encoding')) return sendResponse(webResponseOf(found), response);
+  if (!isCompressed && headers.some(([name]) => name === 'content-encoding'))
+    return sendResponse(webResponseOf(found), response);
   const head: string[] = [];
   for (const [name, value] of headers) head.push(name, value);
   if (body !== null && !Buffer.isBuffer(body)) return sendPieces(status, head, body, response);

@@ -52,13 +52,16 @@ export class Rules {
   }
 
   /** A rule replaces the site's own header, and adds to that of an earlier rule. */
-  setHeaders(request: SiteRequest, path: string, { status, headers }: SiteResponse): void {
+  withHeaders(request: SiteRequest, path: string, response: SiteResponse): SiteResponse {
+    const { status } = response;
     const isFile = status < 300 || status === 304;
-    const isCompressed = headers.has('content-encoding');
+    const isCompressed = response.isCompressed === true;
     const replaced = new Set<string>();
+    let headers: Headers | undefined;
     for (const rule of this.#headers.candidates([hostOf(request) + path])) {
       const values = valuesOf(this.#patternOf(rule, 's'), rule, request, path);
       if (values === undefined) continue;
+      headers ??= new Headers(response.headers);
       for (const [name, value] of rule.headers) {
         if ((!isFile && OF_FILE.test(name)) || (isCompressed && name === 'content-encoding')) continue;
         if (name !== 'vary' && (value === null || !replaced.has(name) || name === 'content-type'))
@@ -67,6 +70,7 @@ export class Rules {
         if (value !== null) headers.append(name, filled(value, values));
       }
     }
+    return headers === undefined ? response : { ...response, headers: [...headers] };
   }
 
   #patternOf(rule: RuleSource, flags: string): RegExp {

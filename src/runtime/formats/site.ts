@@ -9,7 +9,7 @@ import { hasHashedName } from '../../lib/hashed-name.ts';
 import { earlierScript } from './earlier-scripts.ts';
 import { FileResponses } from './file-responses.ts';
 import { RuleIndex } from './rule-index.ts';
-import { webResponseOf, type SiteRequest, type SiteResponse } from './site-response.ts';
+import { andThen, webResponseOf, type SiteRequest, type SiteResponse, type Soon } from './site-response.ts';
 import { Rules, type MatchedRule } from './site-rules.ts';
 
 const NOT_FOUND_PAGE = '404.html';
@@ -30,14 +30,15 @@ export class Site {
   }
 
   /** The response of a site that has no handler. */
-  async serve(request: SiteRequest): Promise<SiteResponse> {
+  serve(request: SiteRequest): Soon<SiteResponse> {
     const path = pathOf(request);
     if (path === undefined) return plain(400, 'Bad Request');
     if (!isRead(request)) return plain(405, 'Method Not Allowed', { allow: 'GET, HEAD' });
     // Crawlers and curl accept anything.
     const isPage = acceptsHtml(request) || (acceptsAnything(request) && !/\.[^/]*$/.test(path));
-    const found = await this.#find(request, path, isPage, () => true);
-    return this.#withHeaders(request, path, found ?? (await this.#notFound(request, path)));
+    const found = this.#find(request, path, isPage, () => true);
+    const response = andThen(found, (file) => file ?? this.#notFound(request, path));
+    return andThen(response, (one) => this.#withHeaders(request, path, one));
   }
 
   /** For a handler, which may read the body: it is not compressed. */
@@ -48,46 +49,42 @@ export class Site {
   }
 
   /** Undefined: the request is the handler's. */
-  async beforeHandler(request: SiteRequest): Promise<SiteResponse | undefined> {
+  beforeHandler(request: SiteRequest): Soon<SiteResponse | undefined> {
     const path = pathOf(request);
     if (path === undefined || !isRead(request) || request.headers.has('upgrade')) return undefined;
     if (isHandlerFirst(this.#handlerFirst.candidates([path]), path)) return undefined;
     const isPage = acceptsHtml(request);
     // A rule for all missing paths must leave the handler its requests.
     const applies = (rule: RedirectRule): boolean => isRedirect(rule) || (isPage && rule.status === 200);
-    const found = await this.#find(request, path, isPage, applies);
-    return found && this.#withHeaders(request, path, found);
+    const found = this.#find(request, path, isPage, applies);
+    return andThen(found, (file) => file && this.#withHeaders(request, path, file));
   }
 
   /** @param applies whether a rule without `!` may answer */
-  async #find(
+  #find(
     request: SiteRequest,
     asked: string,
     isPage: boolean,
     applies: (rule: RedirectRule) => boolean,
-  ): Promise<SiteResponse | undefined> {
+  ): Soon<SiteResponse | undefined> {
     const path = this.#withoutBase(asked);
     const rules = this.#rules?.redirectsOf(request, asked) ?? [];
     // The first matching rule decides, and yields to a file unless it is forced.
     const rule = rules.find((one) => (one.isForced || applies(one)) && !isLoop(one, request));
-    const byRule = (): Promise<SiteResponse> | SiteResponse | undefined =>
-      rule && this.#follow(request, rule);
+    const byRule = (): Soon<SiteResponse> | undefined => rule && this.#follow(request, rule);
     return (
       (rule?.isForced === true ? byRule() : undefined) ??
       this.#insteadOfHidden(request, asked, path) ??
       this.#match(request, path) ??
-      (await this.#earlierScript(request, path)) ??
-      byRule() ??
-      this.#fallback(request, path, isPage)
+      andThen(
+        this.#earlierScript(request, path),
+        (script) => script ?? byRule() ?? this.#fallback(request, path, isPage),
+      )
     );
   }
 
   /** A forced rule hides a file under each of its paths, and also if the rule's target is missing. */
-  #insteadOfHidden(
-    request: SiteRequest,
-    asked: string,
-    path: string,
-  ): Promise<SiteResponse> | SiteResponse | undefined {
+  #insteadOfHidden(request: SiteRequest, asked: string, path: string): Soon<SiteResponse> | undefined {
     const file = this.#rules && this.#fileAt(path);
     if (file === undefined) return undefined;
     const rules = this.#rules?.redirectsOf(request, asked, this.#pathsOf(file)) ?? [];
@@ -150,7 +147,7 @@ export class Site {
   }
 
   /** Undefined: the rule is a rewrite to a file that the site lacks. */
-  #follow(request: SiteRequest, rule: MatchedRule): Promise<SiteResponse> | SiteResponse | undefined {
+  #follow(request: SiteRequest, rule: MatchedRule): Soon<SiteResponse> | undefined {
     const { to, status } = rule;
     if (isRedirect(rule)) return plain(status, 'Redirect', { location: locationOf(to, request) });
     const target = this.#targetOf(rule);
@@ -162,11 +159,10 @@ export class Site {
   }
 
   #withHeaders(request: SiteRequest, path: string, response: SiteResponse): SiteResponse {
-    this.#rules?.setHeaders(request, path, response);
-    return response;
+    return this.#rules?.withHeaders(request, path, response) ?? response;
   }
 
-  #match(request: SiteRequest, path: string): Promise<SiteResponse> | SiteResponse | undefined {
+  #match(request: SiteRequest, path: string): Soon<SiteResponse> | undefined {
     if (path.endsWith('/')) {
       const page = path.slice(0, -1);
       const isPage = this.#has(`${page}.html`);
@@ -178,7 +174,7 @@ export class Site {
     return file ?? (this.#has(`${path}/index.html`) ? redirect(request, './', path, '/') : undefined);
   }
 
-  #fallback(request: SiteRequest, path: string, isPage: boolean): Promise<SiteResponse> | undefined {
+  #fallback(request: SiteRequest, path: string, isPage: boolean): Soon<SiteResponse> | undefined {
     const { fallback } = this.#config;
     return fallback === undefined || !isPage || path.includes('/.')
       ? undefined
@@ -186,7 +182,7 @@ export class Site {
   }
 
   /** With the 404 page of the nearest directory that has one. */
-  #notFound(request: SiteRequest, path: string): Promise<SiteResponse> | SiteResponse {
+  #notFound(request: SiteRequest, path: string): Soon<SiteResponse> {
     for (let end = path.lastIndexOf('/'); end >= 0; end = end === 0 ? -1 : path.lastIndexOf('/', end - 1)) {
       const page = this.#file(request, path.slice(0, end + 1) + NOT_FOUND_PAGE, 404);
       if (page !== undefined) return page;
@@ -198,7 +194,7 @@ export class Site {
     return Object.hasOwn(this.#config.files, path);
   }
 
-  #file(request: SiteRequest, path: string, status = 200): Promise<SiteResponse> | undefined {
+  #file(request: SiteRequest, path: string, status = 200): Soon<SiteResponse> | undefined {
     const file = this.#has(path) ? this.#config.files[path] : undefined;
     return file && this.#responses.of(request, path, file, status);
   }
@@ -267,5 +263,6 @@ function locationOf(to: string, { url, headers }: SiteRequest): string {
 function plain(status: number, text: string, headers: Readonly<Record<string, string>> = {}): SiteResponse {
   const body = Buffer.from(`${text}\n`);
   const own = { 'content-type': 'text/plain;charset=UTF-8', 'content-length': `${body.length}` };
-  return { status, headers: new Headers({ 'cache-control': 'no-store', ...own, ...headers }), body };
+  // `Headers` checks a location, which may have text from the request.
+  return { status, headers: [...new Headers({ 'cache-control': 'no-store', ...own, ...headers })], body };
 }

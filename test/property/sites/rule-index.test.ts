@@ -30,9 +30,8 @@ function rulesOf(from: readonly string[], statuses: readonly string[]): SiteRule
 
 function outcomeOf(rules: Rules, host: string, path: string, aliases: readonly string[] = []): unknown[][] {
   const request = { method: 'GET', url: '', headers: new Headers({ host }) };
-  const headers = new Headers();
-  rules.setHeaders(request, path, { status: 200, headers, body: null });
-  return [rules.redirectsOf(request, path, aliases).map(({ to }) => to), [...headers]];
+  const { headers } = rules.withHeaders(request, path, { status: 200, headers: [], body: null });
+  return [rules.redirectsOf(request, path, aliases).map(({ to }) => to), headers];
 }
 
 it('indexed rules match exactly as if each were tried', () => {

@@ -18,5 +18,5 @@ it.each([
   const response = await new FileResponses(directory).of(request, '/a.zip', file, 200);
 
   expect(response).toMatchObject({ status, body: Buffer.from(body) });
-  expect(response.headers.get('content-range')).toBe(contentRange);
+  expect(new Headers(response.headers).get('content-range')).toBe(contentRange);
 });
