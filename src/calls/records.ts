@@ -10,13 +10,13 @@
 import { createHmac } from 'node:crypto';
 import { cancelled, storedForMs } from '../core/calls/transitions.ts';
 import { isOpen } from '../core/model/call.ts';
-import type { AsyncPolicy, CallContent, CallHead, CallId, CallState } from '../core/model/call.ts';
+import type { AsyncPolicy, CallContent, CallHead, CallId, CallRef, CallState } from '../core/model/call.ts';
 import { traceHeadersOf } from '../core/requests/trace-context.ts';
 import { BatonError, isBatonError } from '../lib/errors.ts';
 import type { FunctionUid } from '../lib/ids.ts';
 import { isBusy, isUnsent } from '../lib/unsent.ts';
 import { sleep } from '../lib/waiting.ts';
-import type { CallStore, FollowedHead, StoreInfo } from '../ports/call-store.ts';
+import type { CallStore, FollowedHead, StoredRecord, StoreInfo } from '../ports/call-store.ts';
 import type { Clock, Random } from '../ports/system.ts';
 import {
   callKey,
@@ -24,8 +24,10 @@ import {
   decodeCallHead,
   encodeCallContent,
   encodeCallMeta,
+  isEndKey,
 } from '../wire/call-codec.ts';
 import { Barrier } from './barrier.ts';
+import { OwnRecords } from './own-records.ts';
 
 /** JetStream needs up to 8 s to elect a leader for a stream. */
 const PATIENCE_MS = 12_000;
@@ -78,6 +80,7 @@ export class CallRecords {
   /** Of the last {@link refresh}; undefined: it succeeded. */
   failure: unknown;
   readonly #barrier: Barrier;
+  readonly #own = new OwnRecords();
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #idPrefix: string;
@@ -175,7 +178,25 @@ export class CallRecords {
   async read(id: CallId, isPatient: Patience, state?: CallState): Promise<StoredCall | undefined> {
     if (this.#info === undefined) await this.info(isPatient);
     const record = await this.retrying(() => this.store.read(callKey(id, state)), isPatient);
-    return record && { head: decodeCallHead(record), content: decodeCallContent(record.body) };
+    return record && callOf(record);
+  }
+
+  /**
+   * Reads the call for a data plane that is to run it. If this process has written the assigned record, that
+   * one is returned, although it may have been replaced: the next write then fails (QR1). That happens only
+   * once, so a second assignment finds a call that is gone.
+   */
+  async readAssigned({ id, seq }: CallRef, isPatient: Patience): Promise<StoredCall | undefined> {
+    const own = this.#own.get(id);
+    if (own?.seq !== seq) return this.read(id, isPatient);
+    this.#own.delete(id);
+    return callOf(own);
+  }
+
+  /** Returns the end that follows the record `open`, if this process has just written it. */
+  ownEnd(open: CallRef): StoredCall | undefined {
+    const own = this.#own.get(open.id);
+    return own !== undefined && own.seq > open.seq && isEndKey(own.key) ? callOf(own) : undefined;
   }
 
   /** Like {@link read}, but undefined only if the call is certainly not in the store. */
@@ -225,13 +246,14 @@ export class CallRecords {
         throw error;
       });
       wasSent = true;
-      if (result.kind === 'written') return { kind: 'written', head: { ...head, seq: result.seq } };
+      if (result.kind === 'written') {
+        const { seq } = result;
+        this.#own.add(head.id, { key: record.key, seq, meta: record.meta, body: record.body });
+        return { kind: 'written', head: { ...head, seq } };
+      }
       const current = await this.store.read(callKey(head.id));
       if (current?.meta === record.meta) return { kind: 'written', head: { ...head, seq: current.seq } };
-      if ((current?.seq ?? 0) !== head.seq) {
-        const found = current && { head: decodeCallHead(current), content: decodeCallContent(current.body) };
-        return { kind: 'conflict', current: found };
-      }
+      if ((current?.seq ?? 0) !== head.seq) return { kind: 'conflict', current: current && callOf(current) };
       if (result.kind === 'full') return { kind: 'full' };
       throw new BatonError('unavailable', 'another write of this call is in flight');
     };
@@ -316,6 +338,10 @@ export class CallRecords {
       });
     });
   }
+}
+
+function callOf(record: StoredRecord): StoredCall {
+  return { head: decodeCallHead(record), content: decodeCallContent(record.body) };
 }
 
 /** The part of a request that a follow-up call needs to continue its trace. */

@@ -61,6 +61,7 @@ export function decodeCallHead(record: { key: string; seq: number; meta: string;
     losses: stored.losses,
     bytes: stored.bytes,
     holder: stored.holder === '' ? '' : dataPlaneId(stored.holder),
+    acceptor: stored.acceptor === undefined ? undefined : dataPlaneId(stored.acceptor),
     fingerprint: stored.fingerprint,
     depth: stored.depth,
     origin: stored.origin === undefined ? undefined : functionUid(stored.origin),

@@ -17,6 +17,8 @@ export interface OpenCall {
   readonly queue: CallQueue;
   /** The data plane that the call is assigned to or runs on. Without one, it is in `queue.waiting`. */
   runner: Runner | undefined;
+  /** The head's `acceptor`, until the call is assigned. A data plane that drops it is not preferred again. */
+  acceptor: DataPlaneId | undefined;
   /** The number of successive replies to roll calls that did not list the call. */
   misses: number;
 }

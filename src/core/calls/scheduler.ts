@@ -155,6 +155,7 @@ export class CallScheduler {
       queue,
       firstSeq: known?.firstSeq ?? head.seq,
       runner: undefined,
+      acceptor: head.acceptor,
       misses: 0,
     };
     this.usage.countOpen(head, 1);
@@ -323,11 +324,21 @@ export class CallScheduler {
       }
       const wanted = fn.isLimited ? (fn.owner ?? queue.lastRunner) : undefined;
       const preferred = wanted === undefined ? undefined : this.#runners.get(wanted);
-      const runner = preferred?.hasRoom === true ? preferred : leastLoaded;
+      const runner = preferred?.hasRoom === true ? preferred : this.#nearest(call, leastLoaded);
+      call.acceptor = undefined;
       queue.lastRunner = runner.id;
       runner.assigned.push({ id: call.head.id, seq: call.head.seq });
       this.#place(call, runner);
     }
+  }
+
+  /**
+   * Among the least loaded data planes, the one that has accepted a call runs it soonest: it needs no read of
+   * the record, and a caller that waits there needs no notice of the end.
+   */
+  #nearest({ acceptor }: OpenCall, leastLoaded: Runner): Runner {
+    const runner = acceptor === undefined ? undefined : this.#runners.get(acceptor);
+    return runner?.hasRoom === true && runner.calls.size === leastLoaded.calls.size ? runner : leastLoaded;
   }
 
   #leastLoaded(): Runner | undefined {

@@ -35,6 +35,7 @@ export interface NewCall {
   readonly bytes: number;
   readonly fingerprint?: string | undefined;
   readonly depth?: number | undefined;
+  readonly acceptor?: DataPlaneId | undefined;
 }
 
 export type AttemptOutcome =
@@ -53,7 +54,7 @@ export type AttemptOutcome =
   | { readonly kind: 'interrupted' };
 
 export function submitted(
-  { id, name, dueMs, bytes, fingerprint = '', depth = 0 }: NewCall,
+  { id, name, dueMs, bytes, fingerprint = '', depth = 0, acceptor }: NewCall,
   nowMs: number,
 ): CallHead {
   return {
@@ -69,6 +70,7 @@ export function submitted(
     losses: 0,
     bytes,
     holder: '',
+    acceptor,
     fingerprint,
     depth,
     status: 0,
@@ -96,7 +98,7 @@ function afterLoss(head: CallHead): CallHead {
  * given up.
  */
 export function acquired(head: CallHead, holder: DataPlaneId): CallHead {
-  return { ...afterLoss(head), state: 'running', holder, attempts: head.attempts + 1 };
+  return { ...afterLoss(head), state: 'running', holder, acceptor: undefined, attempts: head.attempts + 1 };
 }
 
 /**

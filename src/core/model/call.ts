@@ -100,6 +100,8 @@ export interface CallHead {
   readonly bytes: number;
   /** The data plane that runs the call. It is empty unless the call is running. */
   readonly holder: DataPlaneId | '';
+  /** The data plane that has accepted the call. It is absent for the leader's calls, and after a start. */
+  readonly acceptor?: DataPlaneId | undefined;
   /**
    * A hash of the request, if it had an idempotency key. For a scheduled call, it identifies the schedule.
    */

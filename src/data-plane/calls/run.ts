@@ -139,7 +139,7 @@ export class CallRun {
    */
   async run(isUnattended: () => boolean): Promise<RunEnd> {
     const { records, clock, random } = this.#context;
-    const stored = await records.read(this.assigned.id, () => this.#ending === undefined);
+    const stored = await records.readAssigned(this.assigned, () => this.#ending === undefined);
     if (stored === undefined || !isOpen(stored.head)) return 'gone';
     const { head, content } = stored;
     const { request } = content;

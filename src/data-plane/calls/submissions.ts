@@ -150,7 +150,7 @@ export class Submissions {
     wishes: CallWishes,
     request: CallRequest,
   ): Promise<void> {
-    const { records, clock } = this.#context;
+    const { records, clock, config } = this.#context;
     const { idempotencyKey, delayMs } = wishes;
     const patience = records.patience();
     // The store's operations are retried while this returns true. If the store is busy and the caller has
@@ -164,7 +164,14 @@ export class Submissions {
     const id = await records.idOf(fn.uid, key, isPatient);
     const nowMs = clock.wall();
     const head = submitted(
-      { id, name: fn.name, dueMs: nowMs + delayMs, bytes: request.body.length, fingerprint },
+      {
+        id,
+        name: fn.name,
+        dueMs: nowMs + delayMs,
+        bytes: request.body.length,
+        fingerprint,
+        acceptor: config.id,
+      },
       nowMs,
     );
     const info = await records.info(isPatient);

@@ -2,7 +2,8 @@
  * Makes a request with `?wait` wait until its asynchronous call has ended, for statuses.ts (ADR 105). The
  * leader reads every record that is written to the store of calls, so it can send a notice of a call's end to
  * each data plane that has asked for one. A notice only causes a read of the store. The notice may be lost,
- * and there may be no leader, so the store is also polled.
+ * and there may be no leader, so the store is also polled. A small end that this data plane has written needs
+ * neither.
  */
 import type { StoredCall } from '../../calls/records.ts';
 import { isOpen, type CallId, type CallRef } from '../../core/model/call.ts';
@@ -91,7 +92,7 @@ export class Waits {
         await this.#pause(waiter, Math.min(pollMs, sinceNoticeMs, waitMs - waitedMs));
       if (reply.isOver) return undefined;
       waiter.isWoken = false;
-      const call = await records.find(open.id, records.patience());
+      const call = records.ownEnd(open) ?? (await records.find(open.id, records.patience()));
       const isLast = this.#isStopping || clock.now() - beganMs >= waitMs;
       if (call === undefined || !isOpen(call.head) || isLast) return call;
     }

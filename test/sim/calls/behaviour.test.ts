@@ -49,7 +49,8 @@ scenario(
     await cluster.deploy('job');
     await cluster.status(await cluster.submit('job'), 10);
     store.appliedSeq = (await store.memory.info()).lastSeq;
-    const id = await cluster.submit('job');
+    // A data plane needs no read for a small call that it has accepted itself.
+    const id = await cluster.submit('job', { body: new Uint8Array(20_000) });
     await cluster.sleep(1_000);
     expect(cluster.runsOf(id)).toEqual([]);
     store.appliedSeq = Number.POSITIVE_INFINITY;

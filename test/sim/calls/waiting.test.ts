@@ -23,7 +23,7 @@ class Waiting extends CallCluster {
     }, 3_600_000);
   }
 
-  /** The last data plane. Calls that run one after another go to the first. */
+  /** The last data plane. The first accepts the calls, and so runs them. */
   get waiter(): SimDataPlane | undefined {
     return this.world.planes.at(-1);
   }
@@ -39,7 +39,7 @@ class Waiting extends CallCluster {
    */
   async roundTripsLate(sent: Sent, meanwhile?: (id: string) => Promise<unknown>): Promise<number> {
     const ended = new Promise<void>((resolve) => (this.#onEnd = resolve));
-    const id = await this.submit('job', sent);
+    const id = await this.submit('job', { ...sent, via: this.world.planes[0] });
     const caller = { isAnswered: false };
     const answered = this.wait(id).finally(() => (caller.isAnswered = true));
     const done = meanwhile?.(id);
@@ -75,17 +75,34 @@ it.each(Object.entries(ENDS))('the end of %s reaches its caller within four roun
   await cluster.play(async () => expect(await medianOf(() => late(cluster))).toBeLessThanOrEqual(4));
 });
 
-it('a wait for a short call reads the store twice', async () => {
+it('a wait for a short call of another data plane reads the store twice', async () => {
   const cluster = new Waiting();
   const reads: string[] = [];
   cluster.store.onRead = (filter, process) =>
     void (process === cluster.waiter?.process && reads.push(filter));
   const readsOfWait = async (): Promise<number> => {
-    const id = await cluster.submit('job', { plan: [{ takesMs: 40 }] });
+    const id = await cluster.submit('job', { plan: [{ takesMs: 40 }], via: cluster.world.planes[0] });
     await cluster.wait(id);
     return reads.filter((filter) => filter === callKey(id)).length;
   };
   await cluster.play(async () => expect(await medianOf(readsOfWait)).toBe(2));
+});
+
+it('a short call runs where it was accepted, and only the start of its wait reads the store', async () => {
+  const cluster = new Waiting();
+  const reads: string[] = [];
+  cluster.store.onRead = (filter) => void reads.push(filter);
+  const readsOfCall = async (): Promise<number> => {
+    const id = await cluster.submit('job', { plan: [{ takesMs: 40 }], via: cluster.waiter });
+    expect(await cluster.wait(id)).toMatchObject({ state: 'succeeded' });
+    return reads.filter((filter) => filter === callKey(id)).length;
+  };
+  await cluster.play(async () => {
+    // In the simulated network, an order or a notice often overtakes the store's acknowledgement.
+    const samples: number[] = [];
+    while (samples.length < CALLS) samples.push(await readsOfCall());
+    expect(Math.min(...samples)).toBe(1);
+  });
 });
 
 it('a new leader sends the notice to a caller that began to wait before its term', async () => {

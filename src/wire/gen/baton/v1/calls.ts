@@ -37,6 +37,7 @@ export interface CallMeta {
   readonly nonce: number;
   readonly history: readonly StoredAttempt[];
   readonly origin?: number | undefined;
+  readonly acceptor?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -171,6 +172,7 @@ function createBaseCallMeta(): CallMeta {
     nonce: 0,
     history: [],
     origin: undefined,
+    acceptor: undefined,
     _unknownFields: {},
   };
 }
@@ -246,6 +248,9 @@ export const CallMeta: MessageFns<CallMeta> = {
     }
     if (message.origin !== undefined) {
       writer.uint32(240).uint64(message.origin);
+    }
+    if (message.acceptor !== undefined) {
+      writer.uint32(162).string(message.acceptor);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -455,6 +460,14 @@ export const CallMeta: MessageFns<CallMeta> = {
             }
 
             message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.acceptor = reader.string();
             continue;
           }
         }
