@@ -11,7 +11,7 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, extname, join, relative } from 'node:path';
 import { isReadable, listed } from '../../files/file-choice.ts';
 import { factOf } from '../../files/file-facts.ts';
 import { ancestorsOf, contains } from '../../files/left-out.ts';
@@ -27,7 +27,7 @@ import {
   referencesIn,
 } from '../../files/references.ts';
 import { codeOf, linesOf, statOf } from '../../files/source.ts';
-import { isRun, reachOf } from '../../node/command-words.ts';
+import { commandWords, isRun, reachOf } from '../../node/command-words.ts';
 import { findPackage, manifestOf, packageOf } from '../../node/installed-packages.ts';
 import { findModule } from '../../node/manifest.ts';
 import { packageNameIn } from '../../node/package-loads.ts';
@@ -152,9 +152,13 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
     names.flatMap((name) => from.flatMap((at) => findPackage(name, at) ?? []));
   const usedBy = (file: string): readonly string[] => {
     const home = homes.findLast((at) => contains(at, file)) ?? directory;
-    return found(namesIn(file, home), [home, dirname(file)]);
+    return found(namesIn(file, home, isBuilt), [home, dirname(file)]);
   };
   const own = ownFiles(directory).files.map((path) => ({ path, content: path }));
+  // A link such as public/bootstrap may lead into a package, whose files are then listed as own files.
+  const linked = own.flatMap(({ path }) =>
+    relative(directory, path).includes('node_modules/') ? (packageOf(path)?.directory ?? []) : [],
+  );
   const modules = code.map((path) => ({ path, content: path }));
   const data = [
     ...dataFilesOf(own, modules, homes, words).map(({ path }) => path),
@@ -174,6 +178,7 @@ function usedPackages({ directory, homes, words, code, values, tools, isBuilt }:
     [
       ...[...code, ...data].flatMap(usedBy),
       ...found([...run, ...named], homes),
+      ...linked,
       ...tools.filter((path) => hasTypes && path.includes('/node_modules/@types/')),
     ],
     [
@@ -285,7 +290,7 @@ function mayLoadAny(file: string): boolean {
  * Returns the packages that a module imports, and the tools that it names, for example as a view engine or a
  * child process.
  */
-function namesIn(file: string, home: string): readonly string[] {
+function namesIn(file: string, home: string, isBuilt: boolean): readonly string[] {
   // A manifest is skipped: a server may import it, but it names all packages.
   if (isPython(file) || /^package(?:-lock)?\.json$/.test(basename(file))) return [];
   const { imports, resolved, texts: literals } = referencesIn(file, true);
@@ -295,8 +300,16 @@ function namesIn(file: string, home: string): readonly string[] {
   const nameOf = (text: string): string | readonly string[] => packageNameIn(text) ?? [];
   const names = new Set(texts.flatMap(nameOf));
   const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));
-  const words = new Set(spawns ? texts.flatMap((text) => text.split(/\s+/)) : []);
-  const named = tools.filter((name) => names.has(name) || (spawns && isRun(name, home, words)));
+  const own = spawns ? texts.flatMap((text) => text.split(/\s+/)) : [];
+  // After a build, a module that runs a script of package.json is usually a part of that build.
+  const runsScripts = !isBuilt && own.some((word) => /^(?:npm|pnpm|yarn|bun)$/.test(word));
+  const words = runsScripts ? commandWords(home, own) : new Set(own);
+  // A scope may be a separate part of a path, and Express loads a view engine by a template's extension.
+  const isNamed = (name: string): boolean =>
+    names.has(name) ||
+    name.split('/').every((part) => texts.includes(part)) ||
+    texts.some((text) => extname(text) === `.${name}`);
+  const named = tools.filter((name) => isNamed(name) || (spawns && isRun(name, home, words)));
   return [
     ...new Set([...[...imports, ...resolved].filter((name) => !isBuiltin(name)).flatMap(nameOf), ...named]),
   ];
