@@ -1,5 +1,6 @@
 /** A new specification is tried before it counts: whoever deploys hears at once what became of that. */
-import { expect, it } from 'vitest';
+import { assert, expect, it } from 'vitest';
+import { FULL_HOST } from '../../../src/core/model/messages/exit.ts';
 import { QUEUED } from '../../../src/core/model/sandbox.ts';
 import { Stage } from './stage.ts';
 
@@ -83,4 +84,43 @@ it.each([
     { reason: 'failed', message: expect.stringContaining('--stop-first') as unknown },
   ]);
   expect(stage.commands).toHaveLength(1);
+});
+
+it.each([
+  ['a new function', 'new', false, ''],
+  ['a function with stopFirst', 'hello', true, ''],
+  ['any other function', 'hello', false, ', or stop the old revision first with --stop-first'],
+])('kills on a full host fail the trial of %s with the advice to repeat', (_, name, stopFirst, more) => {
+  const stage = new Stage().reconstructed();
+  const staged = stage.worker('w1');
+  staged.starts = 'never';
+  stage.try(name, stage.put('hello', 0, { routing: { stopFirst } }).spec);
+  for (let kills = 0; kills < 10; kills++) {
+    stage.run(500);
+    for (const id of [...staged.core.sandboxes.keys()])
+      staged.core.onGone(id, FULL_HOST.reason, '', FULL_HOST.exit);
+  }
+  const hint = 'the host was full, so repeating the command may succeed; otherwise add memory';
+  expect(stage.trials).toMatchObject([{ reason: 'failed', message: `${FULL_HOST.reason}; ${hint}${more}` }]);
+});
+
+it('a trial that is killed beside another start, which then takes its room, fails with that advice', () => {
+  const stage = new Stage().reconstructed();
+  const staged = stage.worker('w1');
+  const sandbox = { resources: { cpuMillis: 50, memoryMiB: 400 } };
+  const { spec } = stage.put('model', 1, { sandbox });
+  stage.run(500);
+  staged.starts = 'never';
+  stage.try('model', spec);
+  stage.put('neighbour', 2, { sandbox: { resources: { cpuMillis: 50, memoryMiB: 200 } } });
+  stage.run(500);
+  const [, trial] = staged.core.sandboxes.keys();
+  assert(trial);
+  staged.core.onGone(trial, FULL_HOST.reason, '', FULL_HOST.exit);
+  stage.run(500);
+  stage.catchUp(staged);
+  stage.run(500);
+  expect(stage.trials).toMatchObject([
+    { message: expect.stringMatching(/the host was full, so repeating .* --stop-first/) as unknown },
+  ]);
 });
