@@ -1,7 +1,6 @@
 /**
  * A host with the minimum of docs/operate/hosts.md: 1 GiB of memory and 5 GiB of disk. The commands run on it
- * too. BATON_TEST_DEPLOYMENTS shortens the test (11 at least), and BATON_TEST_BASE_NODE names a Node 20 for
- * the comparison of idle memory.
+ * too. BATON_TEST_DEPLOYMENTS shortens the test (11 at least).
  */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -9,7 +8,9 @@ import { Agent, get } from 'node:https';
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
+import { previousProgram } from '../../cluster/testbed/previous-release.ts';
 import { tlsDirectory } from '../../src/hosting/host/paths.ts';
+import { batonProgram } from '../../src/hosting/package-root.ts';
 import { limits } from '../../src/lib/limits.ts';
 import { Obstacle } from '../../src/lib/waiting.ts';
 import { textOf } from '../../src/os/kernel-files.ts';
@@ -23,17 +24,19 @@ import { until, type StatusView } from './harness.ts';
 const DEPLOYMENTS = Number(process.env['BATON_TEST_DEPLOYMENTS'] ?? 100);
 /** After these, the disk is short. */
 const FILLING_DEPLOYMENTS = 60;
-const BASE_NODE = process.env['BATON_TEST_BASE_NODE'];
 const CODE_BYTES = 50_000_000;
 const DISK_MIB = 5_120;
 const BURST_MS = 20_000;
 const IDLE_MS = 60_000;
 const HOUR_MS = 3_600_000;
+/** The error of a deployment whose trial the kernel has killed. */
+const FULL_HOST_ERROR = /^app0: exit code 1: .*the host was full, so repeating the command may succeed/s;
 const { canIsolate } = await examineHost({ runtime: 'crun' });
 
-const SERVER = `import { statSync } from 'node:fs';
+/** Responds with the size of its data, and the number of its code. */
+const serverOf = (number: number): string => `import { statSync } from 'node:fs';
 import { createServer } from 'node:http';
-createServer((request, response) => response.end(String(statSync('data.bin').size))).listen(process.env.PORT);`;
+createServer((request, response) => response.end(statSync('data.bin').size + ' ${number}')).listen(process.env.PORT);`;
 
 /** Keeps `MIB` of memory from its first request on. */
 const HOLDER = `let held;
@@ -71,6 +74,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
   let disk: SmallDisk;
   let pids: object;
   let sampler: NodeJS.Timeout;
+  let codeNumber = 0;
   const peakMiB: Record<string, number> = {};
 
   beforeAll(async () => {
@@ -93,12 +97,19 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
     await hosts.close();
   }, 180_000);
 
-  /** @returns its error; empty if it succeeded */
-  async function deploy(name: string): Promise<string> {
+  /** @returns the directory, with code that no deployment has had */
+  function writeCode(): string {
     const directory = join(hosts.dir, 'code');
     mkdirSync(directory, { recursive: true });
-    writeFileSync(join(directory, 'server.mjs'), SERVER);
+    writeFileSync(join(directory, 'server.mjs'), serverOf(++codeNumber));
     writeFileSync(join(directory, 'data.bin'), randomBytes(CODE_BYTES));
+    return directory;
+  }
+
+  const invokeApp = async (): Promise<string> => (await host.baton('invoke', 'app0')).stdout.trim();
+
+  /** @returns its error; empty if it succeeded */
+  async function deploy(name: string, directory: string): Promise<string> {
     const { code, stderr } = await host.baton(
       'deploy',
       directory,
@@ -160,7 +171,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
       const usedMiB: number[] = [];
       const beganMs = performance.now();
       const deployNext = async (): Promise<void> => {
-        const failure = await deploy(`app${usedMiB.length % functions}`);
+        const failure = await deploy(`app${usedMiB.length % functions}`, writeCode());
         if (failure !== '') failures.push(failure);
         usedMiB.push(disk.usedMiB());
       };
@@ -183,7 +194,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
       expect(Math.max(...usedMiB)).toBeLessThan(levelMiB + 500);
       expect(Math.max(...usedMiB)).toBeLessThan(DISK_MIB - 512);
       await host.json('rollback', 'app0');
-      expect((await host.baton('invoke', 'app0')).stdout).toContain(String(CODE_BYTES));
+      expect(await invokeApp()).toContain(String(CODE_BYTES));
       await expectNoneKilled();
     },
     HOUR_MS,
@@ -196,33 +207,44 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
     'survives a burst at ten times its capacity, of functions that use %s, and a deployment meanwhile',
     async (_use, usedMiB, allowed) => {
       onTestFailed(() => void process.stdout.write(hosts.logs()));
+      const oldResponse = await invokeApp();
+      expect(oldResponse).toContain(String(CODE_BYTES));
+      const directory = writeCode();
       const name = `holds${usedMiB}`;
       const file = join(hosts.dir, 'holder.mjs');
       writeFileSync(file, HOLDER);
       await host.json('deploy', file, '--name', name, '--env', `MIB=${usedMiB}`, '--set', 'concurrency=1');
       const [worker] = await host.json<{ readonly memoryMib: number }[]>('get', 'workers');
       const callers = 10 * Math.ceil((worker?.memoryMib ?? 0) / 64);
-      const deployment = delay(BURST_MS / 4).then(() => deploy('app0'));
+      const deployment = delay(BURST_MS / 4).then(() => deploy('app0', directory));
       const responses = await burst(name, callers, deployment);
       print(`burst of ${usedMiB} MiB each`, { capacityMiB: worker?.memoryMib, callers, responses });
-      expect(await deployment).toBe('');
       expect(responses['200']).toBeGreaterThan(0);
       expect(Object.keys(responses).filter((outcome) => !allowed.test(outcome))).toEqual([]);
+      // The burst has lasted as long as the deployment, whose trial the kernel may therefore have killed.
+      const failure = await deployment;
+      if (failure !== '') {
+        print('deployment during the burst', failure);
+        expect(failure).toMatch(FULL_HOST_ERROR);
+        expect(await invokeApp()).toBe(oldResponse);
+        expect(await deploy('app0', directory)).toBe('');
+      }
       await host.json('delete', name);
-      expect((await host.baton('invoke', 'app0')).stdout).toContain(String(CODE_BYTES));
+      expect(await invokeApp()).toBe(`${CODE_BYTES} ${codeNumber}`);
       await expectNoneKilled();
     },
     600_000,
   );
 });
 
-it.runIf(canIsolate && canMakeSmallMachine && BASE_NODE !== undefined)(
-  'an idle host needs at most 1.15 times its memory on Node 20',
+it.runIf(canIsolate && canMakeSmallMachine)(
+  'an idle host needs at most 1.05 times the memory of the last release',
   async () => {
+    const programs = [batonProgram(), previousProgram('0.11')];
     const hosts = new TestHosts();
-    const both = [process.execPath, BASE_NODE ?? ''].map((node, index) => {
+    const both = programs.map((program, index) => {
       const cgroup = new MemoryCgroup(`${basename(hosts.dir)}-${index}`, 1_024);
-      return { cgroup, host: hosts.add({ node, prefix: cgroup.prefix, isolation: 'jail' }) };
+      return { cgroup, host: hosts.add({ program, prefix: cgroup.prefix, isolation: 'jail' }) };
     });
     onTestFinished(async () => {
       for (const { host, cgroup } of both) await stop(host, cgroup);
@@ -230,14 +252,14 @@ it.runIf(canIsolate && canMakeSmallMachine && BASE_NODE !== undefined)(
     }, 180_000);
     for (const { host } of both) await host.init();
     await delay(IDLE_MS);
-    const [own = 0, base = 0] = both.map(({ host, cgroup }) => {
+    const [own = 0, last = 0] = both.map(({ host, cgroup }) => {
       const memory = memoryOf(host);
       print('idle anonymous MiB', memory);
       // systemd replaces the supervisor.
       return cgroup.anonymousMiB() - (memory['supervisor'] ?? 0);
     });
-    print('idle', { [process.version]: own, base, ratio: Number((own / base).toFixed(2)) });
-    expect(own / base).toBeLessThanOrEqual(1.15);
+    print('idle', { node: process.version, own, last, ratio: Number((own / last).toFixed(2)) });
+    expect(own / last).toBeLessThanOrEqual(1.05);
   },
   600_000,
 );

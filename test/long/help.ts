@@ -18,8 +18,8 @@ Some tests of this tier and of test:system need more than Node and npm:
   heavy-programs                a JDK, Maven, Chromium and ffmpeg
   database                      postgresql and Chromium
   dashboard                     Chromium. Set CHROMIUM if it is in an unusual place
-  small-host                    root and a loop device. BATON_TEST_DEPLOYMENTS shortens it, and
-                                BATON_TEST_BASE_NODE names a Node 20 to compare with
+  small-host                    root, a loop device, and the git history, to build the last release.
+                                BATON_TEST_DEPLOYMENTS shortens it
   rented-hosts                  root, loop devices and pebble
   one-address                   root and loop devices. It installs keepalived and haproxy with apt
   HTTPS                         pebble. BATON_TEST_HTTPS_SECONDS shortens https-renewal

@@ -47,8 +47,6 @@ export interface HostOptions {
   readonly isolation?: 'jail' | 'none';
   /** The `baton` that runs its commands. Default: this build. */
   readonly program?: string;
-  /** Default: this one. */
-  readonly node?: string;
 }
 
 export class TestHost {
@@ -144,8 +142,8 @@ export class TestHost {
   }
 
   #argv(args: readonly string[]): string[] {
-    const { prefix = [], program = batonProgram(), node = process.execPath } = this.#options;
-    return [...prefix, node, '--no-warnings', program, '--dir', this.dir, ...args];
+    const { prefix = [], program = batonProgram() } = this.#options;
+    return [...prefix, process.execPath, '--no-warnings', program, '--dir', this.dir, ...args];
   }
 
   /** Without the login of the user who runs the tests. */
