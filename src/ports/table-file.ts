@@ -15,4 +15,6 @@ export interface TableFile {
    * @throws BatonError `io`
    */
   save(pieces: Iterable<Uint8Array>, ageMs: number): Promise<void>;
+  /** Succeeds also if there is none. @throws BatonError `io` */
+  remove(): Promise<void>;
 }

@@ -193,6 +193,29 @@ it('a function that was just made internal stays so after a restart without a le
   expect(await cluster.statuses('worker', [['x-baton-voucher', voucher]])).toEqual([200]);
 });
 
+it('a function that was closed while no table file could be written stays closed after a restart without a leader', async () => {
+  const cluster = await Cluster.boot(6);
+  await cluster.deploy('worker', {});
+  expect(await cluster.statuses('worker', [])).toEqual([200]);
+  await cluster.pass(2_000);
+  for (const plane of cluster.world.planes) plane.isDiskFull = true;
+  expect(await cluster.deploy('worker', { access: 'internal' })).toMatchObject({ laggards: [] });
+  await cluster.restartWithoutLeader();
+  expect(await cluster.statuses('worker', [])).toEqual([503]);
+});
+
+it('a failed write of the table file that restricts no caller leaves the earlier file in use', async () => {
+  const cluster = await Cluster.boot(6);
+  await cluster.deploy('worker', {});
+  expect(await cluster.statuses('worker', [])).toEqual([200]);
+  await cluster.pass(2_000);
+  for (const plane of cluster.world.planes) plane.isDiskFull = true;
+  await cluster.deploy('other', {});
+  await cluster.pass(1_000);
+  await cluster.restartWithoutLeader();
+  expect(await cluster.statuses('worker', [])).toEqual([200]);
+});
+
 it('a replaced revision is closed until oldRevisions opens it, also after a restart without a leader', async () => {
   const cluster = await Cluster.boot(6);
   await cluster.deploy('shop', {});

@@ -39,6 +39,8 @@ export interface SimWorker {
 export interface SimDataPlane {
   readonly id: string;
   tables: { readonly bytes: Uint8Array; readonly asOfMs: number } | undefined;
+  /** While it is set, writes of the table file fail. */
+  isDiskFull?: boolean;
   process: SimProcess | undefined;
   plane: DataPlane | undefined;
   front: SimFront;

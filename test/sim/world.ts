@@ -519,9 +519,11 @@ export class World {
               entry.tables && { bytes: entry.tables.bytes, ageMs: this.nowMs - entry.tables.asOfMs },
             ),
           save: (pieces, ageMs) => {
+            if (entry.isDiskFull === true) return Promise.reject(new Error('no space left on device'));
             entry.tables = { bytes: Buffer.concat([...pieces]), asOfMs: this.nowMs - ageMs };
             return Promise.resolve();
           },
+          remove: () => Promise.resolve((entry.tables = undefined)),
         },
         logger: this.#logger(entry.id),
       },

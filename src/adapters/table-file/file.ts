@@ -6,7 +6,7 @@
  *
  * A file of an older version begins with its content.
  */
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
@@ -63,6 +63,12 @@ export class FileTable implements TableFile {
     } catch (cause) {
       throw new BatonError('io', `cannot write the table file ${this.#path}`, { cause });
     }
+  }
+
+  async remove(): Promise<void> {
+    await rm(this.#path, { force: true }).catch((cause: unknown) => {
+      throw new BatonError('io', `cannot remove the table file ${this.#path}`, { cause });
+    });
   }
 
   /**

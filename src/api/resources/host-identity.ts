@@ -17,7 +17,8 @@ const NAME_CHARS = 253;
 const NUMBER = /^(\d+|0x[0-9a-f]*)$/;
 /**
  * Matches unspecified, multicast and broadcast addresses, the reserved ones from 240.0.0.0, the link-local
- * ones of IPv6, and IPv4 addresses in the form of IPv6.
+ * ones of IPv6, and IPv4 addresses in the form of IPv6. A link-local address of IPv6 works only with the name
+ * of an interface, which differs between hosts. One of IPv4 needs none, so hosts on one link may use it.
  */
 const NO_HOST = /^(0\.|2(2[4-9]|[3-5]\d)\.|::$|::ffff:|ff[0-9a-f]{2}:|fe[89ab][0-9a-f]:)/;
 const PUBLIC_PEM = /^-----BEGIN PUBLIC KEY-----\r?\n[A-Za-z0-9+/=\r\n]{100,200}-----END PUBLIC KEY-----\s*$/;

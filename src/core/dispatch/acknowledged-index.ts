@@ -5,7 +5,7 @@
  *
  * A revoked key, or a change of a function's settings or tags, may shut callers out. Such a change is
  * reported only after a write of the table file, so that a restart without a leader cannot undo it. If that
- * write fails, the change is reported all the same.
+ * write fails, the data plane removes the file instead.
  */
 import { canonical } from '../model/canonical.ts';
 import type { RoutedFunction } from '../model/function.ts';

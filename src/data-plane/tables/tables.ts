@@ -11,8 +11,7 @@
  * The copies are also saved to the table file (table-store.ts). It is a cache with one purpose: a data plane
  * that restarts while no leader can be reached serves from it (`load`). A missing or damaged file is ignored.
  * The file is written in the background, except that a change which restricts callers is acknowledged only
- * after a write, so that such a restart cannot undo it. If that write fails, the change is acknowledged all
- * the same.
+ * after a write, so that such a restart cannot undo it. If that write fails, the file is removed instead.
  */
 import { explain } from '../../lib/errors.ts';
 import type { ClusterId, DataPlaneId, RevisionId, SandboxId } from '../../lib/ids.ts';
@@ -99,7 +98,7 @@ export class Tables {
   readonly specs: SpecReplica = new SpecReplica();
   /**
    * The log index up to which this data plane acknowledges changes of functions. It stays before a change
-   * that restricts callers until that change is saved, or its write has failed.
+   * that restricts callers until that change is saved, or the outdated file was discarded.
    */
   readonly acknowledged: AcknowledgedIndex = new AcknowledgedIndex(this.specs);
   /**
@@ -287,7 +286,7 @@ export class Tables {
     await this.#saving;
     if (this.#saveTimer !== undefined) {
       this.#saveTimer.cancel();
-      await this.#save();
+      await this.#saveOrDiscard();
     }
   }
 
@@ -454,7 +453,7 @@ export class Tables {
     this.#saveTimer?.cancel();
     this.#saveTimer = undefined;
     const onWritten = this.acknowledged.onWrite();
-    this.#saving = this.#save().finally(() => {
+    this.#saving = this.#saveOrDiscard().finally(() => {
       this.#saving = undefined;
       if (!this.acknowledged.isPinned) return;
       onWritten();
@@ -464,10 +463,27 @@ export class Tables {
   }
 
   /**
-   * Writes the table file. It never rejects, because the file is only needed for a restart without a leader.
+   * Writes the table file, or else removes it if it lacks a restriction of callers. A full disk still allows
+   * that. A read-only one does not, but the change is acknowledged all the same: otherwise this data plane
+   * would hold up every later deployment.
    */
-  async #save(): Promise<void> {
-    if (!this.synced) return;
+  async #saveOrDiscard(): Promise<void> {
+    const { file, logger } = this.#options;
+    const { isPinned } = this.acknowledged;
+    if ((await this.#save()) || !isPinned) return;
+    try {
+      await file.remove();
+    } catch (error) {
+      logger.error({ error: explain(error) }, 'the table file has outdated access rules; delete it');
+    }
+  }
+
+  /**
+   * Returns whether the table file was written. It never rejects, because the file is only needed for a
+   * restart without a leader.
+   */
+  async #save(): Promise<boolean> {
+    if (!this.synced) return false;
     const { clock, file, logger, cluster } = this.#options;
     const beganMs = clock.now();
     try {
@@ -478,8 +494,10 @@ export class Tables {
       await file.save(pieces, beganMs - confirmedMs);
       this.#stored = { fence, seq };
       this.#savedConfirmedMs = confirmedMs;
+      return true;
     } catch (error) {
       logger.warn({ error: explain(error) }, 'cannot write the table file');
+      return false;
     } finally {
       this.#saveTookMs = clock.now() - beganMs;
     }

@@ -26,7 +26,11 @@ async function start(admin: ListenAddress | undefined): Promise<{ front: SimFron
       random: { ...prng(1), fork: (name) => prng(name) },
       bus: new MemoryBroker(clock, quiet).connect('data-plane-dp1'),
       upstream: new SocketUpstream(),
-      tableFile: { load: () => Promise.resolve(undefined), save: () => Promise.resolve() },
+      tableFile: {
+        load: () => Promise.resolve(undefined),
+        save: () => Promise.resolve(),
+        remove: () => Promise.resolve(),
+      },
       logger: quiet,
     },
   ).start();

@@ -14,3 +14,13 @@ it('a file of certificates or key sets with a flipped bit is refused', async () 
   writeFileSync(path, readFileSync(path, 'utf8').replace('shop', 'shoq'));
   expect(await file.load().catch(explain)).toContain('fails its checksum');
 });
+
+it('a removed file loads as none, and can be removed again', async () => {
+  const folder = new Folder();
+  onTestFinished(() => folder.remove());
+  const file = new FileTable(folder.at('tables'));
+  await file.save([Buffer.from('tables')], 0);
+  await file.remove();
+  await file.remove();
+  expect(await file.load()).toBeUndefined();
+});

@@ -141,7 +141,11 @@ export class Plane {
         front,
         peerFront: this.#peerFront,
         upstream: this.sandboxes,
-        tableFile: { load: () => Promise.resolve(undefined), save: () => Promise.resolve() },
+        tableFile: {
+          load: () => Promise.resolve(undefined),
+          save: () => Promise.resolve(),
+          remove: () => Promise.resolve(),
+        },
         logger: quiet,
       },
     );

@@ -91,7 +91,11 @@ describe('the peer listener', () => {
           forget: () => {},
           close: () => Promise.resolve(),
         },
-        tableFile: { load: () => Promise.resolve(undefined), save: () => Promise.resolve() },
+        tableFile: {
+          load: () => Promise.resolve(undefined),
+          save: () => Promise.resolve(),
+          remove: () => Promise.resolve(),
+        },
         logger: silent,
       },
     );

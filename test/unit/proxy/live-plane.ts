@@ -143,7 +143,11 @@ export async function liveParts(
       upstream,
       // Without a time limit, a busy machine changes no result.
       deflater: new ZlibDeflater({ after: () => ({ cancel: () => undefined }) }),
-      tableFile: { load: () => Promise.resolve(undefined), save: () => Promise.resolve() },
+      tableFile: {
+        load: () => Promise.resolve(undefined),
+        save: () => Promise.resolve(),
+        remove: () => Promise.resolve(),
+      },
       logger: quiet,
     },
   );
