@@ -19,7 +19,7 @@ export function refusal(
     case 'no-revision':
       return outcome.number === 0
         ? new BatonError('not-found', `${name} has no revision to roll back to`, {
-            hint: 'deploy the version that you want instead',
+            hint: `find one with baton revisions ${name}, and pass --to NUMBER; or deploy the version that you want`,
           })
         : new BatonError('not-found', `${name} has no revision ${outcome.number}`, {
             fields: { path: 'revision' },
