@@ -8,6 +8,7 @@
  * withdrawn.
  */
 import type { CurrentScale } from '../../autoscaler/kpa.ts';
+import { isInUse } from '../../model/function.ts';
 import { isEnding, type Placed, type RevisionNode, type WorkerNode } from '../nodes.ts';
 import type { LeaderState } from '../state.ts';
 import { isRestarted, movesFor } from './move-reasons.ts';
@@ -55,11 +56,13 @@ export function leavingOf(s: LeaderState, node: RevisionNode): readonly Placed[]
   // `baton restart`, because the rollout withdraws them anyway (rollouts/outdated.ts). The exception is a
   // rollout that cannot be expected to end (`isStalled`), in which this revision serves in place of one that
   // has not started (`isStandIn`). Its sandboxes then do move if a restart, or a change of secrets while it
-  // stood in, has marked them (`isRestarted`).
+  // stood in, has marked them (`isRestarted`). So do those of a revision that has only a tag, because such a
+  // rollout would keep the old secrets in use at the tag's address for good.
   const isReplaced = s.rollouts.open.has(node.record.uid) && node.percent === 0;
+  const isDue = (placed: Placed): boolean =>
+    isStandIn(s, node) ? isRestarted(node, placed) : isInUse(node.record, node);
   const stays = (placed: Placed): boolean =>
-    movesFor(s, placed, 'outdated') &&
-    !(isRestarted(node, placed) && isStandIn(s, node) && isStalled(s, node.record));
+    movesFor(s, placed, 'outdated') && !(isDue(placed) && isStalled(s, node.record));
   let leaving: Placed[] | undefined;
   for (const placed of node.placed) {
     if (!isToMove(s, placed) || (isReplaced && stays(placed))) continue;
