@@ -1047,10 +1047,7 @@ export interface ColdStart_StagesMsEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
-/**
- * An immutable version of a function.
- * A revision has gained traffic but has no sandbox, so earlier code serves in its place.
- */
+/** A revision has gained traffic but has no sandbox, so earlier code serves in its place. */
 export interface Fallback {
   /** The number of that revision. */
   readonly revision: number;
@@ -1069,6 +1066,7 @@ export interface Fallback_TrafficEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** An immutable version of a function. */
 export interface Revision {
   readonly number: number;
   /** The function's generation when the revision was deployed. */
