@@ -39,6 +39,10 @@ env: { TILES: "https://atlas.example.org/tiles" }`,
     Date.now() + 89 * 86_400_000,
   );
 
+  expect((await cluster.run('trigger', 'atlas--draft')).stderr).toContain(
+    'a preview has no triggers; run baton invoke --async atlas--draft',
+  );
+
   const created = await cluster.run('token', 'create', 'atlas', '--role', 'deploy', '--prefix', 'atlas-');
   const token = ['--token', created.stdout.trim()];
   for (const command of ['get function atlas--draft', 'key create atlas--draft mine', 'delete atlas--draft'])

@@ -237,7 +237,7 @@ export class Triggers implements LeaderService, TriggerBackend {
     index: number | undefined,
     requestId: string,
   ): Promise<{ id: string; trigger: string }> {
-    const { uid, name, settings: { triggers = [] } = {} } = record;
+    const { uid, name, settings: { triggers = [], preview } = {} } = record;
     const schedule = index === undefined ? triggers.find(isSchedule) : triggers[index];
     if (schedule === undefined || !isSchedule(schedule)) {
       const choices = triggers.flatMap((one, at) => (isSchedule(one) ? [`${at} (${triggerText(one)})`] : []));
@@ -247,8 +247,10 @@ export class Triggers implements LeaderService, TriggerBackend {
           `trigger ${index} of ${name} is not a schedule`,
           `use ${choices.join(' or ')}`,
         );
+      const advice =
+        preview === undefined ? 'add one with the key triggers, or' : 'a preview has no triggers;';
       throw new BatonError('not-found', `${name} has no schedule`, {
-        hint: `add one with the key triggers, or run baton invoke --async ${name}`,
+        hint: `${advice} run baton invoke --async ${name}`,
       });
     }
     const request = tickRequest(schedule, 'manual', this.#host.clock.wall());
