@@ -131,8 +131,11 @@ export class Context {
     return this.localCluster()?.tokens.api ?? given;
   }
 
+  /** Adds `--dev` to the commands that a text suggests, if this command has it. */
+  withTarget = (text: string): string => (this.flags.dev ? withDevFlag(text) : text);
+
   progress = (line: string): void => {
-    if (!this.warnings.hold(line)) this.terminal.err(`${this.flags.dev ? withDevFlag(line) : line}\n`);
+    if (!this.warnings.hold(line)) this.terminal.err(`${this.withTarget(line)}\n`);
   };
 
   progressOnce(line: string): void {
@@ -364,7 +367,9 @@ export class Context {
     const { screen } = this.terminal;
     this.value(
       value,
-      screen === undefined ? text : () => summary(new Layout(screen, this.format === 'wide')),
+      screen === undefined
+        ? text
+        : () => summary(new Layout(screen, this.format === 'wide', this.withTarget)),
     );
   }
 }

@@ -1,6 +1,7 @@
 /** The lines of `baton dev`: notes and errors, each once, and the unexpected exits of processes. */
 import { systemClock } from '../os/clock.ts';
 import type { ApiClient } from '../api/client/client.ts';
+import { withDevFlag } from '../cli/connection/target.ts';
 import { renderError, type Terminal } from '../cli/terminal/terminal.ts';
 import { sleep } from '../lib/waiting.ts';
 import { PORT_HINT } from './dev-command.ts';
@@ -61,7 +62,7 @@ export class Problem {
 
   print(error: unknown, { isEdited, isOfStart, isDevServer }: Circumstances = {}): void {
     const { terminal, signal } = this.#printing;
-    let text = withoutWorkCopy(renderError(error));
+    let text = withoutWorkCopy(renderError(error)).replace(/.*/, withLocalHints);
     if (isOfStart) text = text.replace(/\n.*/s, '\n');
     if (isDevServer) text = text.replace(/(?<=, but did not listen on [^;]*; ).*/, () => PORT_HINT);
     if ((text !== this.#text || isEdited) && !signal.aborted) terminal.err(text);
@@ -71,6 +72,18 @@ export class Problem {
   end(): void {
     this.#text = undefined;
   }
+}
+
+/**
+ * Adapts the hints that are written for a cluster. Secrets come from files here, and a rollback would start
+ * the edited files again.
+ */
+function withLocalHints(line: string): string {
+  return withDevFlag(
+    line
+      .replace(/; to undo the change, run baton rollback .*/, '')
+      .replace(/baton secret set(?=,|$)/, '.env.local'),
+  );
 }
 
 /**
@@ -92,7 +105,7 @@ export function followEnds(
     const page = await client.call('listEvents', { ...cursor, kinds, function: '', limit: undefined });
     cursor = { after: page.seq, afterTerm: page.term };
     for (const { function: name, kind, message } of page.rows) {
-      terminal.err(`${name}: ${ENDS[kind] ?? kind}: ${message.split('\n', 1)[0] ?? ''}\n`);
+      terminal.err(`${name}: ${ENDS[kind] ?? kind}: ${withLocalHints(message.split('\n', 1)[0] ?? '')}\n`);
       if (kind === 'start-failed') onFailedStart(name);
     }
   });

@@ -12,6 +12,8 @@ import { findAbove } from '../files/ancestors.ts';
 import { usage } from '../arguments/flags.ts';
 
 export const DEFAULT_DIRECTORY = '.baton';
+const SUGGESTED_COMMAND =
+  /\bbaton (?=(?:calls|describe|events|get|invoke|key|logs|requests|restart|revisions|rollback|runs?|secret|status|traffic|trigger)\b)/g;
 
 export interface TargetFlags {
   readonly dir?: string;
@@ -172,8 +174,5 @@ export function contextForTls(flags: TargetFlags, servers: readonly string[]): S
 
 /** A command that a message suggests would otherwise go to another cluster. */
 export function withDevFlag(text: string): string {
-  return text.replaceAll(
-    /\bbaton (?=(?:calls|describe|events|get|invoke|logs|requests|restart|runs?|status|trigger)\b)/g,
-    'baton --dev ',
-  );
+  return text.replaceAll(SUGGESTED_COMMAND, 'baton --dev ');
 }

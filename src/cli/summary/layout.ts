@@ -19,9 +19,14 @@ export class Layout {
   readonly #hasColor: boolean;
   readonly #columns: number;
   readonly #maxRows: number;
+  readonly #withTarget: (text: string) => string;
 
-  /** @param isWide show all rows, and cut no line */
-  constructor({ columns, hasColor }: Screen, isWide: boolean) {
+  /**
+   * @param isWide show all rows, and cut no line
+   * @param withTarget adds the flag that selects the cluster to the commands in a hint
+   */
+  constructor({ columns, hasColor }: Screen, isWide: boolean, withTarget: (text: string) => string) {
+    this.#withTarget = withTarget;
     this.#hasColor = hasColor;
     this.#columns = isWide ? Infinity : Math.max(columns, MIN_COLUMNS);
     this.#maxRows = isWide ? Infinity : MAX_ROWS;
@@ -73,7 +78,7 @@ export class Layout {
   /** Breaks at spaces only, so that URLs and paths can be copied. */
   #wrapped(text: string, indent: number): readonly string[] {
     const lines: string[] = [];
-    for (const word of printable(text).split(' ')) {
+    for (const word of printable(this.#withTarget(text)).split(' ')) {
       const last = lines.at(-1);
       if (last === undefined || indent + last.length + 1 + word.length > this.#columns) lines.push(word);
       else lines[lines.length - 1] = `${last} ${word}`;

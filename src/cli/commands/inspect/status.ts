@@ -254,7 +254,7 @@ async function runStatus(context: Context, { check = false }: { readonly check?:
   const view = statusView(status, local, recent);
   context.summary(
     view,
-    () => renderStatus(view, status, local !== undefined),
+    () => context.withTarget(renderStatus(view, status, local !== undefined)),
     (layout) => statusSummary(layout, status, local, recent),
   );
   if (!check || view.health === 'healthy') return;
