@@ -9,6 +9,7 @@ export interface DevSandboxes {
   readonly devServers: Set<string>;
   /** Starts the function's background processes again, and leaves its server running. */
   restartProcesses(name: string): void;
+  runs(name: string): boolean;
   runsIn(directory: string): boolean;
 }
 

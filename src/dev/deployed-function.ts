@@ -5,7 +5,7 @@ import { hostUrl } from '../cli/connection/host-url.ts';
 import type { Described } from '../cli/deploy/project/functions-file.ts';
 import { upload } from '../cli/deploy/upload.ts';
 import { renderError, type Terminal } from '../cli/terminal/terminal.ts';
-import { until } from '../lib/waiting.ts';
+import { holdsWithin } from '../lib/waiting.ts';
 import type { Artifact } from '../packaging/artifact/parts.ts';
 import type { DevCluster } from './cluster.ts';
 import type { DevKeys } from './dev-keys.ts';
@@ -16,6 +16,8 @@ type Document = Described['document'];
 /** The output of a start that failed because the previous process holds a lock or a port. */
 const IS_IN_USE = /(?:\b|_)[ef]?lock(?:ed|f|file)?\b|BlockingIOError|EADDRINUSE|already (?:in use|running)/i;
 const STOP_POLL_MS = 20;
+/** A stream may keep a sandbox for its whole timeout, and no other function is updated meanwhile. */
+const MAX_STOP_MS = 70_000;
 
 export interface Serving {
   readonly cluster: DevCluster;
@@ -78,12 +80,11 @@ export class DeployedFunction {
     this.generation = 0;
   }
 
+  /** The API cannot show this, because it lists the sandboxes of a deleted function without its name. */
   async #untilStopped(): Promise<void> {
     const { cluster, signal } = this.#serving;
-    const isOver = async (): Promise<boolean> =>
-      signal.aborted ||
-      (await cluster.client.call('listSandboxes', {})).rows.every((row) => row.function !== this.#name);
-    await until(systemClock, isOver, { everyMs: STOP_POLL_MS });
+    const isOver = (): boolean => signal.aborted || !cluster.sandboxes.runs(this.#name);
+    await holdsWithin(systemClock, isOver, { everyMs: STOP_POLL_MS, timeoutMs: MAX_STOP_MS });
   }
 
   #printUrls(isFirst: boolean, routeUrls: readonly string[], cause: string): void {

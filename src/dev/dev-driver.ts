@@ -106,6 +106,10 @@ export class DevDriver extends ProcessDriver implements DevSandboxes {
     }
   }
 
+  runs(name: string): boolean {
+    return [...this.#sandboxes.values()].some(({ request }) => request.name === name);
+  }
+
   runsIn(directory: string): boolean {
     return [...this.#sandboxes.values()].some(({ request }) => contains(directory, request.artifactDir));
   }

@@ -87,6 +87,22 @@ it('stops a function that has left the project', async () => {
   await expect.poll(async () => (await http(web)).status).toBe(404);
 });
 
+it('starts a server again only after the previous version has released its lock', async () => {
+  const locking = (body: string): string => `const fs = require('node:fs');
+fs.mkdirSync('.lock');
+process.once('SIGTERM', () => setTimeout(() => (fs.rmdirSync('.lock'), process.exit()), 1_000));
+require('node:http').createServer((_, response) => response.end('${body}')).listen(process.env.PORT);`;
+  const body = async (): Promise<string> => (await http(web)).body;
+  folder.write({
+    'baton.yaml': 'name: web\npath: locking\ncommand: [node, serve.cjs]',
+    'locking/serve.cjs': locking('first'),
+  });
+  await expect.poll(body).toBe('first');
+  folder.write({ 'locking/serve.cjs': locking('second') });
+  await dev.line('web: stopping the previous version');
+  await expect.poll(body).toBe('second');
+});
+
 it('does not start below itself, whichever command of a function starts it', async () => {
   // The inner one has no function, so that a failure of this test does not repeat without end.
   const command = [process.execPath, batonProgram(), 'dev', 'absent.js'];
