@@ -90,9 +90,10 @@ describe('a function under load', () => {
     });
     expect(await fn.client.call('getFunction', { name: fn.name })).toMatchObject({ generation: 1 });
     expect(await answersOf(fn)).toEqual([good, good]);
-    const { revision, traffic, laggards } = await put(false);
-    expect([revision, traffic]).toEqual([2, { 2: 100 }]);
-    expect(laggards.toSorted()).toEqual(cluster.view.dataPlanes.map(({ id }) => id));
+    await expect(put(false)).rejects.toThrow(
+      'the change is stored, but revision 2 does not start, and revision 1 still serves',
+    );
+    expect((await fn.client.call('getFunction', { name: fn.name })).traffic).toEqual({ 2: 100 });
     expect(await answersOf(fn)).toEqual([good, good]);
     expect(await fn.rollback()).toMatchObject({ traffic: { 1: 100 }, laggards: [] });
     expect(await answersOf(fn)).toEqual([good, good]);

@@ -1,7 +1,8 @@
 /**
  * Deploys awkward programs with a real build of the last release, takes the changelog's upgrade step, and
  * upgrades the cluster. Their responses, variables, arguments, files, signals, processes and restarts must
- * stay the same: as stored, deployed again, and deployed under a new name.
+ * stay the same: as stored, deployed again, and deployed under a new name. The two intended differences are
+ * the stand-ins of package managers, and the project file that an artifact no longer has.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -27,6 +28,7 @@ const SCALES_TO_ZERO = ['--set', 'stableWindowMs=2000', '--set', 'scaleToZeroGra
 const VARIES = /^(?:PORT|BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|URL|WORKER_LIFE))$/;
 /** Without jails, paths contain the function's artifact, or the place where baton is installed. */
 const INSTALLED = /[\da-f]{64}[.\da-f]*|[^:]*\/dist\/processes/g;
+const STAND_INS = /[^:]*\/package-managers:/;
 
 type Facts = Readonly<Record<string, string>>;
 
@@ -89,6 +91,19 @@ async function observe(cluster: TestCluster, name: string, { files }: AwkwardPro
   };
 }
 
+/** Observes a function on this release, where only a Node project's PATH gains the stand-ins. */
+async function observeUpgraded(cluster: TestCluster, name: string, program: AwkwardProgram): Promise<Facts> {
+  const { $PATH: path = '', ...others } = await observe(cluster, name, program);
+  expect.soft(STAND_INS.test(path), `the stand-ins of ${name}`).toBe('package.json' in program.files);
+  return { ...others, $PATH: path.replace(STAND_INS, '') };
+}
+
+/** A deployment of this release leaves `baton.yaml` out. */
+function withoutProjectFile({ tree = '', times = '', ...others }: Facts): Facts {
+  const entry = /\('baton\.yaml', [^)]*\), /;
+  return { ...others, tree: tree.replace(entry, ''), times: times.replace(entry, '') };
+}
+
 /** Runs the changelog's command that lists the functions with older defaults. */
 async function withOlderDefaults(program: string, { dir }: TestCluster): Promise<string[]> {
   const changelog = readFileSync(join(packageRoot(), 'CHANGELOG.md'), 'utf8');
@@ -145,18 +160,19 @@ it.for([
     await cluster.up();
 
     await forEach(programs, async ([name, program]) => {
-      const before = baselines.get(name);
-      expect.soft(await observe(cluster, name, program), `${name}, as stored`).toEqual(before);
+      const stored = baselines.get(name) ?? {};
+      expect.soft(await observeUpgraded(cluster, name, program), `${name}, as stored`).toEqual(stored);
 
-      const revisions = await revisionsOf(name);
+      const deployed = withoutProjectFile(stored);
+      const revisions = (await revisionsOf(name)) + ('baton.yaml' in program.files ? 1 : 0);
       await deploy(batonProgram(), name);
       expect.soft(await revisionsOf(name), `the revisions of ${name}`).toBe(revisions);
-      expect.soft(await observe(cluster, name, program), `${name}, deployed again`).toEqual(before);
+      expect.soft(await observeUpgraded(cluster, name, program), `${name}, deployed again`).toEqual(deployed);
 
       await deploy(batonProgram(), name, '--name', `new-${name}`);
       expect
-        .soft(await observe(cluster, `new-${name}`, program), `${name}, under a new name`)
-        .toEqual(before);
+        .soft(await observeUpgraded(cluster, `new-${name}`, program), `${name}, under a new name`)
+        .toEqual(deployed);
     });
   },
 );
