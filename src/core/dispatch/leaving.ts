@@ -46,6 +46,8 @@ import type { Ticket } from './ticket.ts';
  */
 const SESSION_GAP_MS = 1_000;
 const SWEEP_MS = 250;
+/** By this time after a withdrawal, a sweep has closed the subscriptions of LV4. */
+const CLOSED_MS = FOLLOW_MS + 2 * SWEEP_MS;
 
 /** A leaving endpoint, with its requests in flight (tickets). */
 interface Leaving<T> {
@@ -178,13 +180,15 @@ export class LeavingEndpoints<T> {
    * through its list of overdue sandboxes (LV5). A stream that would not be ended in that way gets a short
    * grace period instead.
    */
-  #graceMsOf({ routing, calls, endpoint }: Ticket<T>): number {
+  #graceMsOf({ routing, calls, endpoint, stream }: Ticket<T>): number {
     if (routing?.stopFirst !== true) return this.#streamGraceMs;
     // A deleted function's sandbox delays a new function of that name.
     const isDeleted = endpoint !== undefined && this.#revisionOf(endpoint).routing === undefined;
     // UPGRADE(0.11): a leader of that release lists no overdue sandboxes, so no stream is ended for waiting
     // callers.
     const isUnlisted = this.overdue === undefined;
-    return calls > 0 || isDeleted || isUnlisted ? stopGraceMs(routing) : this.#streamGraceMs;
+    if (calls > 0 || isDeleted || isUnlisted) return stopGraceMs(routing);
+    // With a shorter grace period, as under `baton dev`, the exit of the sandbox would break a subscription.
+    return Math.max(this.#streamGraceMs, isSubscribed(stream) ? CLOSED_MS : 0);
   }
 }

@@ -161,9 +161,9 @@ export class Bench {
   readonly dispatcher: Dispatcher<string>;
   nowMs = 0;
 
-  constructor(queuePerRevision = 4) {
-    const random = prng(1);
-    this.dispatcher = new Dispatcher({ ...DISPATCHER_DEFAULTS, queuePerRevision, random, self: SELF });
+  constructor(queuePerRevision = 4, streamGraceMs: number = DISPATCHER_DEFAULTS.streamGraceMs) {
+    const own = { queuePerRevision, streamGraceMs, random: prng(1), self: SELF };
+    this.dispatcher = new Dispatcher({ ...DISPATCHER_DEFAULTS, ...own });
   }
 
   /** Revision 7, unless another is named. */
