@@ -230,7 +230,9 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
         expect(await deploy('app0', directory)).toBe('');
       }
       await host.json('delete', name);
-      expect(await invokeApp()).toBe(`${CODE_BYTES} ${codeNumber}`);
+      expect(await invokeApp()).toContain(String(CODE_BYTES));
+      // If the trial was skipped for lack of room, the old code serves until the new one has started.
+      await expect.poll(invokeApp, { interval: 500 }).toBe(`${CODE_BYTES} ${codeNumber}`);
       await expectNoneKilled();
     },
     600_000,
