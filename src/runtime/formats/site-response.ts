@@ -10,7 +10,7 @@ import { sendResponse, write } from '../web-handler.ts';
 export type Soon<T> = T | Promise<T>;
 
 export function andThen<T, Next>(value: Soon<T>, next: (value: T) => Soon<Next>): Soon<Next> {
-  return types.isPromise(value) ? (value as Promise<T>).then(next) : next(value);
+  return types.isPromise(value) ? value.then(next) : next(value);
 }
 
 /** Its name is in lower case. */
