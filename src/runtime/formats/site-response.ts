@@ -9,8 +9,8 @@ import { sendResponse, write } from '../web-handler.ts';
 /** A value that is there at once, unless it needs a read. The tracking of calls makes promises costly. */
 export type Soon<T> = T | Promise<T>;
 
-export function andThen<T, Next>(value: Soon<T>, next: (value: T) => Soon<Next>): Soon<Next> {
-  return types.isPromise(value) ? value.then(next) : next(value);
+export function andThen<T, Next>(value: Soon<T>, use: (value: T) => Soon<Next>): Soon<Next> {
+  return types.isPromise(value) ? value.then(use) : use(value);
 }
 
 /** Its name is in lower case. */
