@@ -86,6 +86,29 @@ it('a project file keeps the mounts of flags, and a return to a revision without
   for (const name of ['photos', 'texts']) await cluster.json('volume', 'remove', name);
 });
 
+it('a project’s canary or partial traffic changes no function if a later one runs as one instance', async () => {
+  const deploy = (keys: object, ...flags: string[]) => {
+    const functions = [{ name: 'till-front' }, { name: 'till-books', volumes: ['books:books'] }];
+    folder.write({
+      'till/baton.yaml': functions
+        .map((one) => JSON.stringify({ path: 'main.mjs', ...one, ...keys }))
+        .join('\n---\n'),
+      'till/main.mjs': "export default () => new Response('');",
+    });
+    return cluster.run('deploy', folder.at('till'), ...flags);
+  };
+  await cluster.json('volume', 'add', 'books', '--for', 'till-books');
+  expect(await deploy({})).toMatchObject({ code: 0 });
+  const env = { RELEASE: '2' };
+  const refused = { code: 1, stderr: expect.stringMatching(/till-books: .* needs two revisions at once/) };
+  expect(await deploy({ env }, '--canary', '10')).toMatchObject(refused);
+  expect(await deploy({ env, traffic: 10 })).toMatchObject(refused);
+  expect(await cluster.json('describe', 'till-front')).toMatchObject({ traffic: { 1: 100 } });
+  expect(await deploy({ env, traffic: 10, stopFirst: false })).toMatchObject({ code: 0 });
+  for (const name of ['till-front', 'till-books']) await cluster.json('delete', name);
+  await cluster.json('volume', 'remove', 'books');
+});
+
 it.runIf(canIsolate)('a SQLite database outside a volume is refused, with a hint that keeps it', async () => {
   folder.write({
     'orders/migrate.py':

@@ -188,7 +188,7 @@ export const putFunction: Call<'putFunction'> = {
   },
 };
 
-/** Checks deployments without making them, for `baton deploy --plan`. */
+/** Checks deployments without making them, for `baton deploy --plan` and before a project's canary. */
 export const checkFunction: Call<'checkFunction'> = {
   role: 'deploy',
   action: 'check a deployment',

@@ -70,5 +70,6 @@ export async function demandAccepted(
   // The key `secrets` is left out of the check, because a preview (a temporary copy of a function) gets its
   // secrets only with the deployment. They were checked above.
   const documents = ordered.map(({ document }) => ({ ...document, secrets: undefined }));
-  await client.checkFunctions(documents, { ifGeneration, trial, canary, stepMs });
+  const options = { ifGeneration, trial, canary, stepMs };
+  await client.checkFunctions(documents.map((document) => ({ document, options })));
 }
