@@ -200,6 +200,13 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
     HOUR_MS,
   );
 
+  async function expectRepeatable(failure: string, oldResponse: string, directory: string): Promise<void> {
+    print('deployment during the burst', failure);
+    expect(failure).toMatch(FULL_HOST_ERROR);
+    expect(await invokeApp()).toBe(oldResponse);
+    expect(await deploy('app0', directory)).toBe('');
+  }
+
   it.each([
     ['the memory that they reserve', 40, /^200$/],
     ['far more than they reserve', 300, /^(?:200|50[234])$/],
@@ -223,12 +230,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
       expect(Object.keys(responses).filter((outcome) => !allowed.test(outcome))).toEqual([]);
       // The burst has lasted as long as the deployment, whose trial the kernel may therefore have killed.
       const failure = await deployment;
-      if (failure !== '') {
-        print('deployment during the burst', failure);
-        expect(failure).toMatch(FULL_HOST_ERROR);
-        expect(await invokeApp()).toBe(oldResponse);
-        expect(await deploy('app0', directory)).toBe('');
-      }
+      if (failure !== '') await expectRepeatable(failure, oldResponse, directory);
       await host.json('delete', name);
       expect(await invokeApp()).toContain(String(CODE_BYTES));
       // If the trial was skipped for lack of room, the old code serves until the new one has started.
