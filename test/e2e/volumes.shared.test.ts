@@ -99,6 +99,10 @@ it('a project’s canary or partial traffic changes no function if a later one r
   };
   await cluster.json('volume', 'add', 'books', '--for', 'till-books');
   expect(await deploy({})).toMatchObject({ code: 0 });
+  // An unchanged function has no second revision.
+  expect(await deploy({}, '--canary', '10')).toMatchObject({ code: 0 });
+  expect(await deploy({ traffic: 10 })).toMatchObject({ code: 0 });
+  expect(await cluster.json('describe', 'till-books')).toMatchObject({ traffic: { 1: 100 } });
   const env = { RELEASE: '2' };
   const refused = { code: 1, stderr: expect.stringMatching(/till-books: .* needs two revisions at once/) };
   expect(await deploy({ env }, '--canary', '10')).toMatchObject(refused);

@@ -42,14 +42,15 @@ const withTraffic = (record: FunctionRecord): Revision[] =>
   record.revisions.filter(({ id }) => percentOf(record, id) > 0);
 
 /**
- * Refuses a canary or partial traffic if the new revision and one with traffic exclude each other.
+ * Refuses a canary or partial traffic if the new revision and another with traffic exclude each other. An
+ * unchanged function keeps its one revision, so it does not hold up the canaries of its project.
  * @throws BatonError `conflict`
  */
 export function demandWholeTraffic(record: FunctionRecord | undefined, request: PutRequest): void {
   const { name, spec, percent, canary } = request;
   if (record === undefined || (percent === 100 && canary === undefined)) return;
   const own = revisionInUse(record, request) ?? { number: nextNumber(record), spec };
-  const rivals = withTraffic(record).filter((other) => excludeEachOther(own, other));
+  const rivals = withTraffic(record).filter((other) => other !== own && excludeEachOther(own, other));
   if (rivals.length > 0)
     throw refusal(name, canary === undefined ? `traffic ${percent}` : 'a canary', [...rivals, own]);
 }
