@@ -28,6 +28,11 @@ const deploy = ({ cluster }: Site, name: string, version: string): Promise<unkno
     ...FUNCTIONS[name],
   });
 
+/** A deployment without a trial fails if the function runs, and its code does not start. */
+function demandStored(error: Error): void {
+  expect(error.message).toMatch(/: the change is stored, but revision \d+ does not start/);
+}
+
 function eventsOf(site: Site, pick: Pick): (() => unknown)[] {
   const { cluster, database, workers } = site;
   const { world } = cluster;
@@ -35,7 +40,7 @@ function eventsOf(site: Site, pick: Pick): (() => unknown)[] {
     () => site.callAll(NAMES, 1_000),
     () => site.callAll([...NAMES, ...NAMES, ...NAMES], 4_000),
     () => deploy(site, pick(NAMES), 'works'),
-    () => deploy(site, pick(NAMES), pick(['exits', 'hangs'])),
+    () => deploy(site, pick(NAMES), pick(['exits', 'hangs'])).catch(demandStored),
     // That of a broken revision times out.
     () =>
       Promise.allSettled([world.leader()?.service?.call('restartFunction', { name: pick(NAMES) }, false)]),
