@@ -46,8 +46,8 @@ function workspace(root: object): Files {
       ...root,
     }),
     'api/package.json': JSON.stringify(member),
-    'api/load.js': 'console.log(typeof require(process.argv[2]));',
-    'web.js': 'require("./api/load.js");',
+    'api/index.js': '',
+    'web.js': 'require("./api/index.js");',
   };
 }
 
@@ -57,7 +57,8 @@ it.for(['npm@11.0.0', 'pnpm@10.18.0', 'yarn@1.22.22', 'yarn@4.9.1', 'bun@1.3.0']
     const members = packageManager.startsWith('pnpm') && { 'pnpm-workspace.yaml': 'packages: [api]' };
     folder.write(within(packageManager, { ...workspace({ packageManager }), ...members }));
     const cwd = await finishedFiles(folder.at(packageManager));
-    expect(execFileSync('node', ['web.js', 'debug'], { cwd, encoding: 'utf8' })).toBe('function\n');
+    const load = ['-p', 'typeof require("debug")'];
+    expect(execFileSync('node', load, { cwd: `${cwd}/api`, encoding: 'utf8' })).toBe('function\n');
     expect(filesIn(cwd)).not.toContain('semver/package.json');
   },
 );
