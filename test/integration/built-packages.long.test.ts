@@ -56,7 +56,7 @@ it.for(['npm@11.0.0', 'pnpm@10.18.0', 'yarn@1.22.22', 'yarn@4.9.1', 'bun@1.3.0']
   async (packageManager) => {
     const members = packageManager.startsWith('pnpm') && { 'pnpm-workspace.yaml': 'packages: [api]' };
     folder.write(within(packageManager, { ...workspace({ packageManager }), ...members }));
-    const cwd = await finishedFiles(folder.at(packageManager));
+    const cwd = await finishedFiles(folder.at(packageManager), { build: true });
     const load = ['-p', 'typeof require("debug")'];
     expect(execFileSync('node', load, { cwd: `${cwd}/api`, encoding: 'utf8' })).toBe('function\n');
     expect(filesIn(cwd)).not.toContain('semver/package.json');
