@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import type { History } from './histories/generators.ts';
 import { playByRoles } from './roles/role-run.ts';
+import type { Step } from './histories/steps.ts';
 import { ant, call, cut, failOver, of, remove, wait } from './histories/step-shorthands.ts';
 
 const HISTORIES: readonly (Omit<History, 'random'> & { readonly title: string })[] = [
@@ -64,4 +65,17 @@ const HISTORIES: readonly (Omit<History, 'random'> & { readonly title: string })
 test.each(HISTORIES)('$title', async (history) => {
   for (const random of [1, 2, 3])
     expect((await playByRoles({ random, ...history })).failovers).toBeGreaterThan(0);
+});
+
+test('a run whose sandbox is crashed may lack the rest of its output', async () => {
+  const steps: Step[] = [
+    { do: 'fail over', old: 'cut off', leaderlessMs: 0 },
+    { do: 'fail over', old: 'frozen', leaderlessMs: 0 },
+    wait(1),
+    failOver(0),
+    wait(3_187),
+    failOver(80),
+    { do: 'a sandbox crashes', which: 3 },
+  ];
+  expect((await playByRoles({ random: 33_934_636, of: of(2), steps })).tasks).toContain('read');
 });

@@ -21,7 +21,7 @@ import { ARTIFACT } from '../clients.ts';
 import { SimProcess } from '../process.ts';
 import { shuffled } from '../shuffled.ts';
 import type { World } from '../world.ts';
-import { exitStatusOf, linesOf, TaskWitness } from './witness.ts';
+import { CRASH, exitStatusOf, linesOf, TaskWitness } from './witness.ts';
 
 const NAME = 'shop';
 /** The leader continues an attempt that its client has given up, so several may be under way. */
@@ -175,7 +175,7 @@ export class TaskWorkload {
       at = next;
       if (end === undefined) continue;
       this.#witness.count('read');
-      if (this.#witness.begun.get(command)?.reason?.startsWith('exited with') === true) return;
+      if (this.#witness.begun.get(command)?.reason === CRASH.reason) return;
       if (text === expected && end.exitStatus === exitStatus) return;
       return this.#world.violation(`OUTPUT: ${command} gave ${JSON.stringify(text)} and ${end.reason}`);
     }

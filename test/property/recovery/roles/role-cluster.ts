@@ -16,6 +16,7 @@ import { controlPlaneDefaults } from '../../../../src/control-plane/config.ts';
 import { drawOptions, type SimOptions } from '../../../sim/options.ts';
 import { Oracles } from '../../../sim/oracles.ts';
 import type { SimDataPlane, SimReplica, SimWorker } from '../../../sim/members.ts';
+import { CRASH } from '../../../sim/tasks/witness.ts';
 import { World } from '../../../sim/world.ts';
 import { Network } from '../network.ts';
 import type { ClusterState } from '../checks/agreement.ts';
@@ -305,7 +306,7 @@ export class RoleCluster implements TestCluster<Promise<void>> {
           .map(({ id }) => ({ driver, id })),
       );
     const struck = all[which % all.length];
-    struck?.driver?.crash(struck.id);
+    struck?.driver?.crash(struck.id, CRASH);
   }
 
   failStarts(id: WorkerId, times: number): void {
