@@ -22,7 +22,8 @@ db.executescript('pragma journal_mode=wal; create table if not exists t (x)')
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         db.execute('insert into t values (randomblob(3000))')
-        with open('media/photo', 'w') as file: file.write('photo')
+        if not os.path.exists('media/photo'):
+            with open('media/photo', 'w') as file: file.write('photo')
         self.do_GET()
     def do_GET(self):
         self.send_response(200)
