@@ -7,7 +7,7 @@
  *   WHOLE   nothing stops a run or a release command, except the death of its worker;
  *   COUNT   a process has at most `count` instances, besides those that a leader gave up with their worker.
  */
-import { processExit } from '../../../src/core/model/messages/exit.ts';
+import { processExit, type DescribedExit } from '../../../src/core/model/messages/exit.ts';
 import type { Task } from '../../../src/core/model/task.ts';
 import { workerId } from '../../../src/lib/ids.ts';
 import type { Prng } from '../../../src/lib/prng.ts';
@@ -21,7 +21,7 @@ export const exitStatusOf = (deployment: number): number => (deployment % 5 === 
 export const linesOf = (command: string): string[] => [`${command}: first`, `${command}: last`];
 
 /** The exit of a sandbox that a fault has struck. No command exits with this status by itself. */
-export const CRASH = processExit(70);
+export const CRASH: DescribedExit = processExit(70);
 
 export interface Begun {
   readonly sandbox: string;
