@@ -17,8 +17,8 @@ export const DEFERRED: WebClasses = {
 };
 
 /** A later Node may have more members, which are known only when its classes are loaded. */
-const LATEST_KNOWN_NODE = 24;
-/** Node 20.16 and 22.3 added this method, and also `bytes()`, the latest member of the deferred classes. */
+const LATEST_KNOWN_NODE = 26;
+/** Node 20.16 and 22.3 added this method, and also `bytes()`, which the deferred classes always have. */
 const IS_OLD_NODE = !('getBuiltinModule' in process);
 /** A preloaded module may have kept Node's classes, or wrapped its `fetch`. */
 const PRELOADS = /(?:^|[\s"])(?:-r|--require|--import|--(?:experimental[-_])?loader)\b/;

@@ -19,7 +19,14 @@ export interface State<Real> {
   real(): Real;
 }
 
-export const BODY_METHODS: readonly string[] = ['blob', 'arrayBuffer', 'text', 'json', 'formData', 'bytes'];
+const [UNDICI_MAJOR = 0, UNDICI_MINOR = 0] = (process.versions['undici'] ?? '').split('.').map(Number);
+/** undici 8.5 added it, in the course of Node 26. */
+const HAS_TEXT_STREAM = UNDICI_MAJOR > 8 || (UNDICI_MAJOR === 8 && UNDICI_MINOR >= 5);
+
+export const BODY_METHODS: readonly string[] = [
+  ...['blob', 'arrayBuffer', 'text', 'json', 'formData', 'bytes'],
+  ...(HAS_TEXT_STREAM ? ['textStream'] : []),
+];
 
 interface Members {
   readonly name: keyof WebClasses;
@@ -27,7 +34,7 @@ interface Members {
   readonly states: { readonly prototype: object };
   /** @returns undefined for an object of another class */
   readonly stateOf: (instance: unknown) => State<object> | undefined;
-  /** Those of Node 20 to 24, in Node's order. Later ones are added when Node's class loads. */
+  /** Those of Node 20 to 26, in Node's order. Later ones are added when Node's class loads. */
   readonly getters: readonly string[];
   readonly methods: readonly string[];
 }
