@@ -9,8 +9,8 @@ import { replaceProcess } from './replace-process.ts';
 
 /** Node's default. */
 const MOST_HELPER_THREADS = 4;
-/** That of Node 24. Node exits at a flag that its V8 does not know. */
-const IS_V8_13 = process.versions.v8.startsWith('13.');
+/** That of Node 26. Node exits at a flag that its V8 does not know. */
+const IS_V8_14 = process.versions.v8.startsWith('14.');
 
 type Role = 'control-plane' | 'data-plane' | 'worker';
 
@@ -30,7 +30,7 @@ export function roleFlags(role: Role, memoryMiB: number = totalMemoryMiB()): str
     // then needs twice the CPU.
     ...(isSmall ? [] : ['--no-memory-reducer']),
     // Without it, the buffers of bodies cause a series of full collections.
-    ...(role === 'data-plane' && !isSmall && IS_V8_13 ? ['--external-memory-accounted-in-global-limit'] : []),
+    ...(role === 'data-plane' && !isSmall && IS_V8_14 ? ['--external-memory-accounted-in-global-limit'] : []),
   ];
 }
 
