@@ -18,15 +18,6 @@ function fail(line) {
   process.exit(1);
 }
 
-/**
- * As `engines` in package.json. With other versions, npm omits the native part of the bundler that vite and
- * vitest use.
- */
-function isSupportedNode() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  return major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
-}
-
 function installPackages() {
   process.stderr.write('installing the packages with npm ci, and building; this takes about a minute …\n');
   // NODE_ENV=production would omit the tools. Standard output is left to the demo or the tests.
@@ -38,8 +29,6 @@ function installPackages() {
   if (status !== 0) fail('the packages could not be installed — run npm ci to see the reason');
 }
 
-if (!isSupportedNode())
-  fail(
-    `the demo and the tests cannot run on Node ${process.versions.node} — install Node 24 (20.19 or a later 20, and 22.12 or later work too)`,
-  );
+if (Number.parseInt(process.versions.node, 10) < 26)
+  fail(`the demo and the tests cannot run on Node ${process.versions.node} — install Node 26 or later`);
 if (!PROGRAMS.every((name) => existsSync(`${ROOT}node_modules/.bin/${name}`))) installPackages();

@@ -1,4 +1,4 @@
-# The parts of .ci/run, side by side on Node 20, 24 and 26, and npm audit. With CI=true, `.ci/run system` fails on a machine without jails.
+# The parts of .ci/run, side by side, and npm audit. With CI=true, `.ci/run system` fails on a machine without jails.
 # Each night, the long tier runs in shards with a new seed, which it prints. The README's commands also run on macOS, which may fail.
 name: CI
 
@@ -19,21 +19,20 @@ concurrency:
 
 jobs:
   gate:
-    name: ${{ matrix.part }} on Node ${{ matrix.node }}
+    name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         part: [verify, test, sim, system]
-        node: [20, 24, 26]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - if: matrix.part != 'system'
         run: bash .ci/run ${{ matrix.part }}
@@ -60,7 +59,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       # The tests of backups fetch their S3 servers with it.
       - uses: mamba-org/setup-micromamba@v2
@@ -89,7 +88,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run demo
@@ -116,6 +115,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # The bundled packages are development dependencies.
       - run: npm audit --include=dev

@@ -2,7 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** With this flavor, V8 also shrinks the heap. That of Node 20 ignores it. */
+/** With this flavor, V8 also shrinks the heap. */
 const EVERYTHING = { type: 'major', execution: 'sync', flavor: 'last-resort' } as const;
 
 type Collect = (options: { readonly type: 'minor' } | typeof EVERYTHING) => void;

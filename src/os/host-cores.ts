@@ -1,6 +1,6 @@
 /**
- * The cores that this process and its children can keep busy. Node 20's `availableParallelism` counts the
- * affinity mask, but ignores a CPU quota such as `docker run --cpus`
+ * The cores that this process and its children can keep busy. `availableParallelism` counts the affinity
+ * mask, but can miss a CPU quota such as `docker run --cpus`, as it does with cgroup v1
  * (https://docs.kernel.org/admin-guide/cgroup-v2.html#cpu, and scheduler/sched-bwc.html for v1).
  */
 import { availableParallelism } from 'node:os';

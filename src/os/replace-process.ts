@@ -1,22 +1,19 @@
-/** execve(2). Node has it from 22.15 on; on Linux, koffi provides it to earlier versions. */
+/** execve(2), with the descriptors that the next program needs. */
 import { readFileSync } from 'node:fs';
-import { getSystemErrorName } from 'node:util';
 import { BatonError } from '../lib/errors.ts';
 import { loadKoffi } from './koffi.ts';
 
 const F_SETFD = 2;
-const STANDARD_STREAMS = [0, 1, 2];
 /** As a shell writes it for `<(command)`. */
 const DESCRIPTOR_PATH = /\/(?:dev|proc\/self)\/fd\/(\d+)$/;
 
 type Execve = (file: string, argv: readonly string[], env: NodeJS.ProcessEnv) => never;
-type CFunction = (...args: readonly unknown[]) => number;
-
-const cFunction = (prototype: string): CFunction => loadKoffi().load(null).func(prototype) as CFunction;
+type Fcntl = (fd: number, command: number, value: number) => number;
 
 /** Node has set FD_CLOEXEC on the descriptors that it inherited. */
 function keepOpen(descriptors: readonly number[]): void {
-  for (const fd of descriptors) cFunction('int fcntl(int, int, int)')(fd, F_SETFD, 0);
+  for (const fd of descriptors)
+    (loadKoffi().load(null).func('int fcntl(int, int, int)') as Fcntl)(fd, F_SETFD, 0);
 }
 
 /** Node has removed the channel's variables from `process.env`. Linux still has the initial environment. */
@@ -42,7 +39,5 @@ export function replaceProcess(file: string, args: readonly string[]): never {
   if (process.channel !== undefined) keepChannel();
   keepOpen(args.flatMap((arg) => DESCRIPTOR_PATH.exec(arg)?.[1] ?? []).map(Number));
   (process as { execve?: Execve }).execve?.(file, [file, ...args], process.env);
-  keepOpen(STANDARD_STREAMS);
-  cFunction('int execv(const char *, const char **)')(file, [file, ...args, null]);
-  throw new BatonError('io', `cannot execute ${file}: ${getSystemErrorName(-loadKoffi().errno())}`);
+  throw new BatonError('unsupported', `${process.platform} cannot replace a process`);
 }

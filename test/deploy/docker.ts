@@ -10,7 +10,7 @@ import { Machine, type Mount } from './machine.ts';
 import { cached, extended, nodeImage, rootOn, type Layers } from './roots.ts';
 import { CACHE, eventually, FOLDER, lock, sh, words } from './steps.ts';
 
-const NODE = 'node:24-bookworm-slim';
+const NODE = 'node:26-bookworm-slim';
 const PATH = 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const ENGINES = `apt-get update
 apt-get install -y --no-install-recommends docker.io containerd containernetworking-plugins etcd-server \
@@ -18,7 +18,7 @@ apt-get install -y --no-install-recommends docker.io containerd containernetwork
 /** The builder shares this machine's network, and must not change it. */
 const NO_NETWORK = ['--bridge=none', '--iptables=false', '--ip-forward=false', '--ip-masq=false'];
 
-/** Debian with Node 24, Docker, containerd and etcd. */
+/** Debian with Node 26, Docker, containerd and etcd. */
 export const engineLayers = async (): Promise<Layers> => extended(await nodeImage(NODE), ENGINES);
 
 interface DockerOptions {

@@ -19,7 +19,7 @@ echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`;
 export const PREVIOUS_MANUAL = 'docs/operate/other-installations.md';
 
 export const newServer = async (): Promise<Layers> =>
-  extended(await nodeImage('node:24-bookworm-slim'), SERVER);
+  extended(await nodeImage('node:26-bookworm-slim'), SERVER);
 
 export class Host {
   readonly address: string;

@@ -39,7 +39,7 @@ export async function deployAndCall(operator: Shell, isJailed: boolean): Promise
   assert.deepEqual(JSON.parse(await operator(`baton invoke ${name}`)), {
     message: 'hello, world',
     isJailed,
-    node: 24,
+    node: 26,
   });
 }
 

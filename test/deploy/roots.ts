@@ -37,7 +37,7 @@ export async function runOnline({ path }: Root, commands: string): Promise<void>
 }
 
 /**
- * Stands in for an image such as `node:24-bookworm-slim`: Debian, Node and npm in /usr/local, and the user
+ * Stands in for an image such as `node:26-bookworm-slim`: Debian, Node and npm in /usr/local, and the user
  * `node`.
  */
 export async function nodeImage(name: string): Promise<Layers> {

@@ -137,8 +137,7 @@ export default { output: 'server', adapter: node({ mode: 'standalone' }) };
 `,
     'src/pages/index.astro': '<h1>Hello, {Astro.url.searchParams.get("name")}!</h1>\n',
   },
-  // The last versions that run on Node 20.
-  make: `${NPM} astro@5 @astrojs/node@9`,
+  make: `${NPM} astro @astrojs/node`,
   request: '/?name=Astro',
   expected: 'Hello, Astro!',
 };

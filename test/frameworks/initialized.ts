@@ -4,8 +4,7 @@
  */
 import type { Framework } from './framework.ts';
 
-/** The newest managers may need a newer Node than this machine's. */
-const newest = (name: string): string => `npx --yes --package=node@24 --package=${name}@latest --`;
+const newest = (name: string): string => `npx --yes --package=${name}@latest --`;
 const ADD_SCRIPTS = `node -e "const file = './package.json'; fs.writeFileSync(file, JSON.stringify({ ...require(file), scripts: require('./scripts.json') }, null, 2))" && rm scripts.json`;
 
 const NODE_TOOLS: Readonly<Record<string, readonly [name: string, line: string, documentation: string]>> = {

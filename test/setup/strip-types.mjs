@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import module from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { isMainThread } from 'node:worker_threads';
 
 const require = module.createRequire(import.meta.url);
 
@@ -17,12 +16,12 @@ const OPTIONS = {
 };
 
 /** Node would look up the real path and the package of each import. */
-export function resolve(specifier, context, next) {
+function resolve(specifier, context, next) {
   if (!/^\.\.?\/.*\.ts$/.test(specifier)) return next(specifier, context);
   return { url: new URL(specifier, context.parentURL).href, shortCircuit: true };
 }
 
-export function load(url, context, next) {
+function load(url, context, next) {
   if (!/^file:.*\.ts(?:\?|$)/.test(url)) return next(url, context);
   const filename = fileURLToPath(url);
   const { code } = require('@swc/core').transformSync(readFileSync(filename, 'utf8'), {
@@ -32,6 +31,4 @@ export function load(url, context, next) {
   return { format: 'module', source: code, shortCircuit: true };
 }
 
-// Before Node 22.15, hooks run on a thread of their own, which imports this file again.
-if (module.registerHooks !== undefined) module.registerHooks({ resolve, load });
-else if (isMainThread) module.register(import.meta.url);
+module.registerHooks({ resolve, load });

@@ -29,7 +29,7 @@ interface Status {
   readonly workers: readonly { readonly usedMemoryMib?: number }[];
 }
 
-const server = await step('a Debian server with a kernel and Node 24', async () =>
+const server = await step('a Debian server with a kernel and Node 26', async () =>
   extended(await bootable(await newServer()), `apt-get install -y --no-install-recommends ${PACKAGES}`),
 );
 const guest = await step('its disk, with baton', async () =>

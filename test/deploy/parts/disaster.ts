@@ -13,7 +13,7 @@ import { PACKAGES, withPackage } from '../package.ts';
 import { extended, rootOn } from '../roots.ts';
 import { eventually, step } from '../steps.ts';
 
-const server = await step('a Debian server with Node 24', newServer);
+const server = await step('a Debian server with Node 26', newServer);
 const installed = await step('"Install baton"', () => withPackage(server, commandsOf('Install baton')));
 const prepared = [
   (await extended(server, `apt-get install -y --no-install-recommends ${PACKAGES}`))[0] ?? '',

@@ -21,7 +21,7 @@ const LIMIT_MS = 10_000;
 const commands = block('From a new server').trim().split('\n');
 assert.ok(commands.length <= 5, 'the manual has over five commands');
 const [install = '', init = '', enable = '', deploy = '', call = ''] = commands;
-const server = await step('a Debian server with Node 24', newServer);
+const server = await step('a Debian server with Node 26', newServer);
 const installed = await step(install, () => withPackage(server, `${install}\n`));
 const prepared = [
   (await extended(server, `apt-get install -y --no-install-recommends ${PACKAGES}`))[0] ?? '',

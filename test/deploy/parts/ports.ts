@@ -10,7 +10,7 @@ import { withPackage } from '../package.ts';
 import { rootOn } from '../roots.ts';
 import { eventually, step } from '../steps.ts';
 
-const server = await step('a Debian server with Node 24', newServer);
+const server = await step('a Debian server with Node 26', newServer);
 const installed = await step('baton', () => withPackage(server, 'npm install --global ./baton.tgz\n'));
 const host = new Host('192.0.2.1', (await rootOn(installed)).path);
 await host.boot();

@@ -21,7 +21,7 @@ const CONFIG = {
   auth: { htpasswd: { realm: 'test', path: '/etc/registry.passwords' } },
 };
 
-const server = await step('a Debian server with Node 24 and a registry', async () =>
+const server = await step('a Debian server with Node 26 and a registry', async () =>
   extended(
     await newServer(),
     `apt-get install -y --no-install-recommends ${PACKAGES} docker-registry sudo openssl`,

@@ -25,7 +25,7 @@ function manual(heading: Heading): string {
   return commandsOf(heading);
 }
 
-const server = await step('a Debian server with Node 24', newServer);
+const server = await step('a Debian server with Node 26', newServer);
 // Before they boot: afterwards they reach no registry.
 const prepared = await step('"Prepare the hosts"', () => extended(server, manual('Prepare the hosts')));
 const nats = await provision('nats-server', () => undefined, undefined, { acceptsOlder: false });

@@ -27,7 +27,7 @@ function manual(heading: Heading, values: Readonly<Record<string, string>> = {})
 
 const allCommands = hostsHeadings().map((heading) => commandsOf(heading as Heading));
 assert.ok(allCommands.join('').trim().split('\n').length <= 10, 'the manual has over ten commands');
-const server = await step('a Debian server with Node 24', newServer);
+const server = await step('a Debian server with Node 26', newServer);
 const installed = await step('"Install baton"', () => withPackage(server, manual('Install baton')));
 // Only the first host installs the packages for jails itself, since that takes long.
 const prepared = [

@@ -3,7 +3,6 @@
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import Module from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { functionUid, revisionId } from '../../../src/lib/ids.ts';
@@ -12,8 +11,6 @@ import { freeRange } from '../../fixtures/free-range.ts';
 import { startRequest } from '../../unit/sandbox/fixtures.ts';
 import { callOnce, makeBench, type Bench } from './harness.ts';
 
-/** Node 20 has none, and must start all the same. */
-const HAS_CACHE = 'flushCompileCache' in Module;
 const MAP = { version: 3, sources: ['source.ts'], names: [], mappings: 'AAyCA' };
 const HANDLER = `const where = () => /[\\w.]+:\\d+/.exec(new Error().stack)[0];
 import fs from 'node:fs';
@@ -27,9 +24,7 @@ const RESPONSE = '["source.ts:42",false,false]';
 const DAMAGES = { 'changed bytes': 'bytes.fill(7, 200)', 'a cut index': 'bytes.subarray(0, 5)' };
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
-const jails = (HAS_CACHE ? ['crun', 'runsc'] : ['crun']).filter(
-  (name) => canIsolate && spawnSync(name, ['--version']).status === 0,
-);
+const jails = ['crun', 'runsc'].filter((name) => canIsolate && spawnSync(name, ['--version']).status === 0);
 let count = 0;
 
 describe.each(['none', ...jails])('with the isolation %s', (runtime) => {
@@ -72,11 +67,11 @@ describe.each(['none', ...jails])('with the isolation %s', (runtime) => {
   it('a later sandbox compiles no module, keeps the lines of the source, and finds no file of the cache', async () => {
     const run = revisionWith('');
     expect(await run()).toEqual({ body: RESPONSE, accepted: 0 });
-    expect(await run()).toEqual({ body: RESPONSE, accepted: HAS_CACHE ? 2 : 0 });
+    expect(await run()).toEqual({ body: RESPONSE, accepted: 2 });
   });
 
   // Not `skipIf`: the gate fails if a test of jails is skipped.
-  if (!HAS_CACHE || runtime === 'runsc') return;
+  if (runtime === 'runsc') return;
 
   it.each(Object.entries(DAMAGES))('a cache with %s costs only time', async (_damage, damaged) => {
     const run = revisionWith(`const fs = require('node:fs');

@@ -23,10 +23,10 @@ describe('the container file', () => {
     expect(image?.base).toBe(build?.base);
   });
 
-  it('has Node 24, as the manual has; the package still runs on 20.19', () => {
-    expect(image?.base).toMatch(/^node:24-/);
-    expect(read('docs/operate/hosts.md')).toContain('Node 24');
-    expect(JSON.parse(read('package.json'))).toMatchObject({ engines: { node: '^20.19 || >=22.12' } });
+  it('has the Node that the manual and the package ask for', () => {
+    expect(image?.base).toMatch(/^node:26-/);
+    expect(read('docs/operate/hosts.md')).toContain('Node 26');
+    expect(JSON.parse(read('package.json'))).toMatchObject({ engines: { node: '>=26' } });
   });
 
   it('the builder gets what is copied, and nothing else', () => {

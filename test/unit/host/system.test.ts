@@ -32,7 +32,6 @@ describe('the checks', () => {
 
   it.each([
     ['needs Linux', () => demandSystem(surroundings({ platform: 'darwin' }), RECORD)],
-    ['Node 20.18.1 is too old', () => demandSystem(surroundings(), RECORD, '20.18.1')],
     ['needs root', () => demandSystem(surroundings({ isRoot: false }), foreground)],
     ['systemd is not running', () => demandSystem(surroundings(), RECORD)],
     ['--dir', () => demandSystem({ ...surroundings(), paths: hostPaths(root) }, RECORD)],

@@ -58,22 +58,20 @@ it('fails if the installation fails', () => {
 });
 
 it.for([
-  ['18.19.1', 'nothing'],
-  ['20.18.3', 'nothing'],
-  ['20.19.0', 'everything'],
-  ['21.6.0', 'nothing'],
-  ['22.0.0', 'the command line'],
-  ['22.11.0', 'the command line'],
-  ['22.12.0', 'everything'],
-  ['24.0.0', 'everything'],
-])('Node %s runs %s; the rest prints one line with the versions that work', ([node, runs]) => {
+  ['20.19.0', 'refused in one line'],
+  ['25.9.0', 'refused in one line'],
+  ['26.0.0', 'accepted'],
+  ['28.1.0', 'accepted'],
+])('Node %s is %s, by the checkout and by the command line', ([node, verdict]) => {
   folder.write({
     'node_modules/.bin/tsc': '',
     'node_modules/.bin/vitest': '',
     'node-version.js': readFileSync(join(packageRoot(), 'src/bin/node-version.ts'), 'utf8'),
   });
-  const passes = { status: 0, stderr: '' };
-  const refuses = { status: 1, stderr: expect.stringMatching(/^baton: .*Node 24 .*20\.19.*\n$/) };
-  expect(run(SCRIPT, node)).toMatchObject(runs === 'everything' ? passes : refuses);
-  expect(run('node-version.js', node)).toMatchObject(runs === 'nothing' ? refuses : passes);
+  const expected =
+    verdict === 'accepted'
+      ? { status: 0, stderr: '' }
+      : { status: 1, stderr: expect.stringMatching(/^baton: .*install Node 26 or later.*\n$/) };
+  expect(run(SCRIPT, node)).toMatchObject(expected);
+  expect(run('node-version.js', node)).toMatchObject(expected);
 });

@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm install --global ./.github/baton.tgz
       - run: baton login ${{ vars.BATON_HOST }} --fingerprint ${{ vars.BATON_FINGERPRINT }}
         env:

@@ -14,10 +14,7 @@ import { limits } from '../../../lib/limits.ts';
 import { listenProblem } from '../../../os/port-owner.ts';
 import { PORTS } from '../../deployment/site.ts';
 import { isPortFree, listenFailure } from '../../../os/ports.ts';
-import { packageRoot } from '../../package-root.ts';
-import { isAtLeast } from '../../provision/provision.ts';
 import type { Surroundings } from '../machine.ts';
-import { manifestOf } from '../releases/package-copy.ts';
 import { filesOfHost, UNITS, type HostPaths } from '../paths.ts';
 import type { HostRecord } from '../record.ts';
 import { releasesOf } from '../releases/release.ts';
@@ -36,14 +33,9 @@ const refusal = (message: string, hint: string, path?: string): BatonError =>
 export function demandSystem(
   { machine, paths }: Surroundings,
   { usesSystemd, isolation }: Pick<HostRecord, 'usesSystemd' | 'isolation'>,
-  nodeVersion: string = process.versions.node,
 ): void {
   if (machine.platform !== 'linux')
     throw refusal(`a host needs Linux, and this is ${machine.platform}`, 'use baton up for a local cluster');
-  const { engines } = manifestOf(packageRoot());
-  const [major = 0, minor = 0] = engines?.node?.match(/\d+/g)?.map(Number) ?? [];
-  if (!isAtLeast(nodeVersion, [major, minor]))
-    throw refusal(`Node ${nodeVersion} is too old`, `install Node ${major}.${minor} or later`);
   if (usesSystemd && paths.dir !== undefined)
     throw refusal('--dir: systemd’s units have fixed paths', 'add --no-systemd, or omit --dir', '--dir');
   if (!machine.isRoot && (paths.dir === undefined || isolation === 'jail'))

@@ -1,0 +1,82 @@
+/**
+ * A function may ship an older Node than baton's own, and baton's runtime then runs on it. The releases come
+ * from npm's packages of Node, whose archives have the layout of Node's own.
+ */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Folder } from '../unit/cli/folder.ts';
+import { http, TestCluster } from './harness.ts';
+
+const PLATFORM = `${process.platform}-${process.arch}`;
+/** The first is the oldest that baton downloads. */
+const RELEASES = ['20.19.0', '22.12.0', '24.11.0'];
+
+const HANDLER = `export default async (request) => {
+  if (request.method === 'POST') return new Response(request.body);
+  return Response.json({ node: process.versions.node, hasTextStream: 'textStream' in request });
+};`;
+const LAMBDA = `export const handler = async (event) => ({ statusCode: 200, body: process.versions.node + event.rawPath });`;
+const WORKER = `export default { fetch: () => new Response(process.versions.node) };`;
+
+const cluster = new TestCluster();
+const folder = new Folder();
+
+function mirror(release: string): void {
+  const flags = ['--silent', '--pack-destination', folder.path];
+  const packed = execFileSync('npm', ['pack', ...flags, `node-${PLATFORM}@${release}`], { encoding: 'utf8' });
+  const archive = readFileSync(folder.at(packed.trim()));
+  const name = `node-v${release}-${PLATFORM}.tar.gz`;
+  folder.write({
+    [`mirror/v${release}/${name}`]: archive,
+    [`mirror/v${release}/SHASUMS256.txt`]: `${createHash('sha256').update(archive).digest('hex')}  ${name}\n`,
+  });
+}
+
+async function deploy(kind: string, release: string, files: Record<string, string>): Promise<string> {
+  const name = `${kind}-${Number.parseInt(release, 10)}`;
+  for (const [path, text] of Object.entries({ ...files, '.nvmrc': release }))
+    folder.write({ [`${name}/${path}`]: text });
+  const { code, stdout, stderr } = await cluster.run('deploy', folder.at(name), '--name', name, '--json');
+  expect(code, stderr).toBe(0);
+  return (JSON.parse(stdout) as { readonly urls: readonly string[] }).urls[0] ?? '';
+}
+
+beforeAll(async () => {
+  for (const release of RELEASES) mirror(release);
+  vi.stubEnv('NODEJS_ORG_MIRROR', `file://${folder.at('mirror')}`);
+  vi.stubEnv('BATON_BUILD_CACHE', folder.at('cache'));
+  await cluster.up('--replicas', '1', '--workers', '1', '--data-planes', '1');
+}, 300_000);
+afterAll(async () => {
+  await cluster.close();
+  vi.unstubAllEnvs();
+  folder.remove();
+});
+
+describe.for(RELEASES)('with Node %s', { timeout: 180_000 }, (release) => {
+  it('a handler responds, streams, and sees only the members that its Node has', async () => {
+    const url = await deploy('handler', release, { 'index.mjs': HANDLER });
+    expect(JSON.parse((await http(url)).body)).toEqual({ node: release, hasTextStream: false });
+    expect((await http(url, { method: 'POST', body: 'echo' })).body).toBe('echo');
+  });
+
+  it('a Lambda function responds', async () => {
+    const url = await deploy('lambda', release, { 'index.mjs': LAMBDA });
+    expect((await http(`${url}/path`)).body).toBe(`${release}/path`);
+  });
+
+  it('a Worker responds, and its assets have ranges and conditional requests', async () => {
+    const url = await deploy('worker', release, {
+      'wrangler.json': JSON.stringify({ main: 'index.js', assets: { directory: 'public' } }),
+      'index.js': WORKER,
+      'public/a.txt': 'abcdef',
+    });
+    expect((await http(`${url}/code`)).body).toBe(release);
+    const part = await http(`${url}/a.txt`, { headers: { range: 'bytes=1-2' } });
+    expect(part).toMatchObject({ status: 206, body: 'bc' });
+    const headers = { 'if-none-match': String(part.headers['etag']) };
+    expect((await http(`${url}/a.txt`, { headers })).status).toBe(304);
+  });
+});
