@@ -105,8 +105,7 @@ export class H2Inbound implements InboundRequest, ByteSink {
     });
     stream.once('wantTrailers', () => {
       stream.sendTrailers(fieldsOf(this.#trailers));
-      // The trailers are sent in the next turn, so the stream must stay open until then.
-      setImmediate(() => this.#dropRest());
+      this.#dropRest();
     });
     // Node emits `close` for a stream that the caller has reset only after its body has been read. So
     // `aborted` is needed too.
@@ -227,13 +226,17 @@ export class H2Inbound implements InboundRequest, ByteSink {
 
   /**
    * Closes the stream if the response has ended before the upload, whose rest is not wanted (RFC 9113,
-   * section 8.1).
+   * section 8.1). That waits for the next turn, because a reset discards a head or trailers that are unsent.
    */
   #dropRest(): void {
-    if (this.#stream.readableEnded) return;
-    this.#stream.close(constants.NGHTTP2_NO_ERROR);
-    // Node keeps a stream until its buffer is read.
-    this.body?.cancel();
+    const { body } = this;
+    if (body === undefined || this.#stream.readableEnded) return;
+    setImmediate(() => {
+      if (this.#stream.readableEnded) return;
+      this.#stream.close(constants.NGHTTP2_NO_ERROR);
+      // Node keeps a stream until its buffer is read.
+      body.cancel();
+    });
   }
 
   fail(): void {

@@ -144,6 +144,17 @@ it.each(['http', 'https'] as const)('speaks HTTP/2 by %s', async (scheme) => {
   }
 });
 
+it.for([
+  ['no upload', undefined],
+  ['an unfinished upload', Buffer.alloc(4 * MEBIBYTE)],
+] as const)('a response without a body that is given at once arrives, with %s', async ([, upload]) => {
+  const session = open(`http://127.0.0.1:${await listen((request) => request.respond(204, [], undefined))}`);
+  for (let round = 0; round < 3; round++) {
+    const { headers } = await ask(session, { ':authority': 'a', ':method': 'POST' }, upload);
+    expect(headers[':status']).toBe(204);
+  }
+});
+
 it('a request that HTTP/1.1 could not say is refused, and the connection goes on', async () => {
   const session = open(`http://127.0.0.1:${await listen(echo)}`);
   const refused = await ask(session, { ':authority': 'a', ':method': 'DIG' });
