@@ -46,7 +46,7 @@ it('warns, and leaves no npm that does not run', async () => {
 });
 
 it('rejects a download with another checksum', async () => {
-  const downloads = { 'https://mirror.example/npm/-/npm-10.9.4.tgz': new Uint8Array(1) };
+  const downloads = { 'https://mirror.example/npm/-/npm-11.21.3.tgz': new Uint8Array(1) };
   const at = surroundings({ env: { npm_config_registry: 'https://mirror.example' }, downloads });
   expect(await programsAfter(at)).toEqual(['node']);
   expect(at.lines.at(-1)).toContain('does not match its pinned checksum');

@@ -13,8 +13,8 @@ const PLACE = 'lib/node_modules/npm';
 const PROGRAMS = ['npm', 'npx'];
 /** For a host that has only a copy of `node` left. It runs on every Node that baton supports. */
 const PINNED = {
-  path: 'npm/-/npm-10.9.4.tgz',
-  sha512: 'OnUG836FwboQIbqtefDNlyR0gTHzIfwRfE3DuiNewBvnMnWEpB0VEXwBlFVgqpNzIgYo/MHh3d2Hel/pszapAA==',
+  path: 'npm/-/npm-11.21.3.tgz',
+  sha512: '5Cf+jE+XctbhH/zjOOqXC+ity7eec/Tkk4Ql38tf6w+1htp2wYPHmE4c1R1Es3DY227Ac14+SLrlYJwkBicbTg==',
 } as const;
 const DOWNLOAD_MS = 120_000;
 
