@@ -1,7 +1,7 @@
 /**
  * `npm run verify:python` checks Python files with ruff, for Python 3.8, and those in src and cluster also
  * with strict mypy. Its first run installs the versions in requirements.txt from PyPI into
- * ~/.cache/baton-tests, which needs Python 3.10 or later with `venv`.
+ * ~/.cache/baton-tests, which needs Python 3.15 with `venv`.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -56,7 +56,7 @@ async function passes(files: readonly string[]): Promise<boolean> {
   const tools = await installTools();
   if (tools === undefined) {
     process.stderr.write(
-      'verify:python: cannot install ruff and mypy — they need Python 3.10 or later with venv (apt-get install python3-venv), and PyPI\n',
+      'verify:python: cannot install ruff and mypy — they need Python 3.15 with venv, and PyPI\n',
     );
     return false;
   }
