@@ -72,7 +72,7 @@ function searchPath(): readonly string[] {
   return (process.env['PATH'] ?? '').split(delimiter).filter(Boolean);
 }
 
-function namesIn(directory: string): readonly string[] {
+export function namesIn(directory: string): readonly string[] {
   try {
     return readdirSync(directory);
   } catch {

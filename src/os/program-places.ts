@@ -1,21 +1,48 @@
 /** The directories that this machine's programs need. Jails show only these. */
+import { existsSync, lstatSync, readlinkSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import { namesIn } from './machine.ts';
 
 /** Where distributions keep programs and their libraries. */
 const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store', '/gnu/store'];
 /** Version managers keep what the programs on a PATH need beside the directory on it. */
 const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
 const PROGRAMS = /^(?:bin|sbin|shims)$/;
+const PYTHON = /^python3(?:\.\d+)?$/;
 
 /** @param path a value of PATH */
 export function programPlaces(path: string): readonly string[] {
-  const own = path
+  const folders = path
     .split(delimiter)
     .filter(isAbsolute)
-    .map((folder) => resolve(folder))
-    .filter((folder) => !isOfSystem(folder));
+    .map((folder) => resolve(folder));
+  const own = [...folders, ...folders.flatMap(linkedPythons)].filter((folder) => !isOfSystem(folder));
   return [...SYSTEM, ...own.flatMap(programsAt)];
+}
+
+/**
+ * A worker reports each Python on its PATH, so jails must be able to run it, also if it is a link into an
+ * installation elsewhere. uv makes such links, and pyenv accepts them as versions.
+ * @returns the `bin` of those installations
+ */
+function linkedPythons(folder: string): readonly string[] {
+  const programs = namesIn(folder).filter((name) => PYTHON.test(name));
+  const versions = join(dirname(folder), 'versions');
+  const managed = basename(folder) === 'shims' ? namesIn(versions) : [];
+  return [
+    ...programs.flatMap((name) => targetsOf(join(folder, name))),
+    ...managed.flatMap((name) => targetsOf(join(versions, name))).map((home) => join(home, 'bin/python3')),
+  ]
+    .filter((program) => basename(dirname(program)) === 'bin' && existsSync(program))
+    .map((program) => dirname(program));
+}
+
+/** Each step of a chain of links. One that is broken or circular has none. */
+function targetsOf(path: string): readonly string[] {
+  if (!existsSync(path) || !lstatSync(path).isSymbolicLink()) return [];
+  const target = resolve(dirname(path), readlinkSync(path));
+  return [target, ...targetsOf(target)];
 }
 
 export function isOfSystem(folder: string): boolean {
