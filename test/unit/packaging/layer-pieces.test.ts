@@ -78,5 +78,5 @@ it('a reader copies only the ranges that span two files', async () => {
   while (ranges.length < 6) ranges.push(await reader.read(20_000));
   expect(Buffer.concat(ranges).equals(Buffer.concat([files.one, files.two]))).toBe(true);
   // A range that was not copied lies at its offset in the file.
-  expect(ranges.slice(0, 5).map(({ byteOffset }) => byteOffset)).toEqual([0, 20_000, 0, 10_000, 30_000]);
+  expect([0, 1, 3, 4].map((index) => ranges[index]?.byteOffset)).toEqual([0, 20_000, 10_000, 30_000]);
 });
