@@ -13,7 +13,7 @@ import {
   envDetector,
   resourceFromAttributes,
 } from '@opentelemetry/resources';
-import * as sdk from '@opentelemetry/sdk-trace-base';
+import * as sdk from '@opentelemetry/sdk-trace';
 import type { Span } from '../../core/requests/spans.ts';
 import type { TraceParent } from '../../core/requests/trace-context.ts';
 import { explain } from '../../lib/errors.ts';
@@ -40,7 +40,7 @@ export class OtelTracer implements Tracer {
   readonly #ids: sdk.IdGenerator = new sdk.RandomIdGenerator();
   readonly #followsParent: boolean;
   readonly #sampler: sdk.Sampler;
-  readonly #provider: sdk.BasicTracerProvider;
+  readonly #provider: sdk.TracerProvider;
   readonly #tracer: api.Tracer;
   /** The span that the SDK is creating. */
   #current: Span | undefined;
@@ -48,10 +48,9 @@ export class OtelTracer implements Tracer {
   /** @param instance the id of this data plane */
   constructor(options: OtelOptions, instance: string, logger: Logger) {
     const own = resourceFromAttributes({ 'service.name': 'baton', 'service.instance.id': instance });
-    const batches = process.env['OTEL_BSP_SCHEDULE_DELAY'] ? {} : { scheduledDelayMillis: EXPORT_EVERY_MS };
     this.#followsParent = options.followsParent;
     this.#sampler = new sdk.TraceIdRatioBasedSampler(options.sampleRatio);
-    this.#provider = new sdk.BasicTracerProvider({
+    this.#provider = new sdk.TracerProvider({
       resource: defaultResource()
         .merge(own)
         .merge(detectResources({ detectors: [envDetector] })),
@@ -60,7 +59,8 @@ export class OtelTracer implements Tracer {
         generateTraceId: () => this.#current?.traceId ?? '',
         generateSpanId: () => this.#current?.spanId ?? '',
       },
-      spanProcessors: [new sdk.BatchSpanProcessor(exporterOf(options, logger), batches)],
+      spanProcessors: [batchesTo(exporterOf(options, logger))],
+      spanLimits: spanLimits(),
     });
     this.#tracer = this.#provider.getTracer('baton');
   }
@@ -114,6 +114,35 @@ export class OtelTracer implements Tracer {
       this.#provider.shutdown().catch(() => undefined),
     );
   }
+}
+
+/**
+ * The SDK reads no variables for batches and limits. Their names and defaults are those of
+ * https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/.
+ * @returns undefined if the variable is not set, or is not a number
+ */
+function numberOf(name: string): number | undefined {
+  const value = Number(process.env[`OTEL_${name}`]?.trim() || Number.NaN);
+  return Number.isNaN(value) ? undefined : value;
+}
+
+function batchesTo(exporter: sdk.SpanExporter): sdk.SpanProcessor {
+  return new sdk.BatchSpanProcessor({
+    exporter,
+    scheduledDelayMillis: numberOf('BSP_SCHEDULE_DELAY') ?? EXPORT_EVERY_MS,
+    exportTimeoutMillis: numberOf('BSP_EXPORT_TIMEOUT') ?? 30_000,
+    maxQueueSize: numberOf('BSP_MAX_QUEUE_SIZE') ?? 2_048,
+    maxExportBatchSize: numberOf('BSP_MAX_EXPORT_BATCH_SIZE') ?? 512,
+  });
+}
+
+/** baton's spans have no events and no links, so only the limits of attributes matter. */
+function spanLimits(): sdk.SpanLimits {
+  const limitOf = (name: string): number | undefined => numberOf(`SPAN_${name}`) ?? numberOf(name);
+  return {
+    attributeCountLimit: limitOf('ATTRIBUTE_COUNT_LIMIT') ?? 128,
+    attributeValueLengthLimit: limitOf('ATTRIBUTE_VALUE_LENGTH_LIMIT') ?? Number.POSITIVE_INFINITY,
+  };
 }
 
 function timeOf(wallMs: number): api.HrTime {

@@ -1,5 +1,5 @@
 /** The settings of tracing, the trace headers, and the export by the real SDK. */
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OtelTracer } from '../../../src/adapters/otel/otel-tracer.ts';
 import { startTracer } from '../../../src/adapters/otel/start-tracer.ts';
 import { tracingOf } from '../../../src/config/tracing.ts';
@@ -100,6 +100,29 @@ it('a collector that hangs makes the tracer drop spans instead of keeping them',
   await tracer.close();
   // The SDK's defaults: one batch in flight, and a queue of 2,048.
   await expect.poll(() => collector.spans.length, { timeout: 20_000 }).toBe(512 + 2_048);
+});
+
+it('the variables for batches and for the limits of attributes apply', async () => {
+  vi.stubEnv('OTEL_BSP_MAX_QUEUE_SIZE', '3');
+  vi.stubEnv('OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT', '4');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { tracer, collector } = await tracerWith(1);
+  const span = {
+    traceId: TRACE,
+    spanId: SPAN,
+    parentId: undefined,
+    name: 'GET',
+    kind: 'server',
+    startMs: 1,
+    endMs: 2,
+    attributes: { 'url.path': '/shortened' },
+    error: undefined,
+  } as const;
+  tracer.export(Array.from({ length: 20 }, () => span));
+  await tracer.close();
+  // One batch in flight, and a full queue.
+  await expect.poll(() => collector.spans.length, { timeout: 20_000 }).toBe(3 + 3);
+  expect(collector.spans[0]).toMatchObject({ attributes: { 'url.path': '/sho' } });
 });
 
 it('spans keep the tracestate of their caller, and name the SDK', async () => {
