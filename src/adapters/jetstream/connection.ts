@@ -129,9 +129,9 @@ export class QueueConnection {
   }
 }
 
-/** `close` would first wait until all data is sent, which a server that hangs never allows. */
+/** `close` would first wait up to 2 s for unsent data, which a server that hangs never reads. */
 function closeAtOnce({ connection }: Session): void {
-  void (connection as NatsConnectionImpl).protocol.transport.close();
+  (connection as NatsConnectionImpl).protocol.transport.disconnect();
 }
 
 async function connectTo(server: string, options: LinkOptions): Promise<Session> {

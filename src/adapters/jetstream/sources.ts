@@ -2,13 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { JetStreamManager } from '@nats-io/jetstream';
-import {
-  connect,
-  credsAuthenticator,
-  type NatsConnection,
-  type NatsConnectionImpl,
-  type TlsOptions,
-} from 'nats';
+import { connect, credsAuthenticator, type NatsConnection, type TlsOptions } from 'nats';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type {
   Consuming,
@@ -139,7 +133,7 @@ export class NatsSources implements MessageSources {
     const shared = { connection: connectToAny(login, this.#options.prefix), users: 0 };
     this.#shared.set(source, shared);
     const unshare = (): void => this.#unshare(source, shared);
-    shared.connection.then(untilClosed).then(unshare, unshare);
+    shared.connection.then((connection) => connection.closed()).then(unshare, unshare);
     return shared;
   }
 
@@ -199,16 +193,12 @@ async function connectTo(server: string, login: SourceLogin, name: string): Prom
 
 function canSign(credentials: string): boolean {
   try {
-    credsAuthenticator(Buffer.from(credentials))();
+    // This authenticator is synchronous, although its type allows a promise.
+    void credsAuthenticator(Buffer.from(credentials))();
     return true;
   } catch {
     return false;
   }
-}
-
-async function untilClosed(connection: NatsConnection): Promise<void> {
-  for await (const { type } of connection.status())
-    if (type === 'staleConnection') void (connection as NatsConnectionImpl).protocol.transport.close();
 }
 
 function explained(error: unknown, { stream }: SourceConsumer): unknown {

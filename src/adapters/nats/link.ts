@@ -211,10 +211,7 @@ export class NatsLink {
 
   async #watch(wire: Wire): Promise<void> {
     for await (const status of wire.connection.status()) {
-      // NL2. By itself the client first waits until all data was sent, which may take for ever.
-      if (status.type === 'staleConnection')
-        void (wire.connection as NatsConnectionImpl).protocol.transport.close();
-      else if (status.type === 'error') this.#reportError(status.error);
+      if (status.type === 'error') this.#reportError(status.error);
       else if (status.type === 'ldm') {
         wire.isStopping = true;
         this.#reconsider(wire);
