@@ -70,7 +70,7 @@ export class Stage extends Testbed {
     this.store = store;
     this.roster = new Roster(files.directory, files.config, spareReplicas, STATUS_TIMEOUT_MS);
     const identity = clientIdentity(files.directory, files.config, files.config.dataPlanes[0]?.id);
-    this.dispatcher = new Agent(identity && { connect: { secureContext: identity.context } });
+    this.dispatcher = new Agent(identity && { allowH2: false, connect: { secureContext: identity.context } });
     this.natsTls =
       identity === undefined
         ? {}

@@ -35,7 +35,7 @@ export async function deployPair(cluster: TestCluster): Promise<void> {
 export async function underLoad(cluster: TestCluster, work: () => Promise<void>): Promise<void> {
   const { certs, dataPlanes } = cluster.view;
   const dispatcher = new Agent(
-    certs === undefined ? {} : { connect: { ca: readFileSync(join(certs, 'ca.crt')) } },
+    certs === undefined ? {} : { allowH2: false, connect: { ca: readFileSync(join(certs, 'ca.crt')) } },
   );
   const { load, responses } = callInLoops(2, PAUSE_MS, async () => {
     const { statusCode, body } = await request(`${dataPlanes[0]?.url}/function/outer`, { dispatcher });

@@ -98,7 +98,6 @@ async function getByProxy(address: string, what: string, signal: AbortSignal): P
     path: url.pathname + url.search,
     method: 'GET',
     headers: HEADERS,
-    highWaterMark: maxBytes + 1,
   });
   if (status === 200) return { what, status, text: await textOf(body, what) };
   body.on('error', () => undefined);

@@ -50,8 +50,7 @@ export class S3Transport {
         signal: abortSignal,
         headersTimeout: requestTimeout ?? null,
         bodyTimeout: requestTimeout ?? null,
-        // More than a range. undici fails an assertion if a store closes the connection while a full buffer
-        // has paused its parser.
+        // More than a range, so that a slow reader does not stall the store's connection.
         highWaterMark: MAX_RESPONSE_BYTES,
       });
       const length = Number(response.headers['content-length'] ?? Infinity);

@@ -47,7 +47,6 @@ function send(agent: Dispatcher, url: URL, payload: Payload | undefined): Promis
       ...(payload && { 'content-type': payload.contentType }),
     },
     body: payload?.body ?? null,
-    highWaterMark: MAX_BYTES + 1,
   });
 }
 

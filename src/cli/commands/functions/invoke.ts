@@ -142,11 +142,14 @@ async function invoke(context: Context, name: string, path: string, flags: Invok
   const { request, Agent, buildConnector } = await import('undici');
   // Data planes may show callers a public certificate.
   const ca = context.identity()?.authorities;
-  const connect = buildConnector(
-    ca === undefined
-      ? {}
-      : { ca: [ca, ...defaultAuthorities()], checkServerIdentity: dataPlaneCheck(ca, bases) },
-  );
+  const connect = buildConnector({
+    // HTTP/2 forbids some headers that --header may set, and --include prints an HTTP/1.1 response.
+    allowH2: false,
+    ...(ca !== undefined && {
+      ca: [ca, ...defaultAuthorities()],
+      checkServerIdentity: dataPlaneCheck(ca, bases),
+    }),
+  });
   const dispatcher = new Agent({ connect: notingFailures(connect) });
   const send = (own: readonly string[]): Promise<Dispatcher.ResponseData> =>
     firstAnswer(bases.urls, (base) =>
