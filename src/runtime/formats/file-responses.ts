@@ -5,9 +5,9 @@
  * The ETag is a hash of the content, so an unchanged file gets 304 also after a deployment. Text, fonts and
  * WebAssembly of 256 bytes to 32 MiB get Brotli or gzip. A request may have one range.
  */
-import fresh from 'fresh';
+import { fresh } from 'fresh';
 import Negotiator from 'negotiator';
-import parseRange from 'range-parser';
+import { combineRanges, parse as parseRange, type Range } from 'range-parser';
 import type { SiteFile } from '../../lib/formats.ts';
 import { SiteContents, type Encoding } from './site-contents.ts';
 import { andThen, type Field, type SiteRequest, type SiteResponse, type Soon } from './site-response.ts';
@@ -15,6 +15,9 @@ import { andThen, type Field, type SiteRequest, type SiteResponse, type Soon } f
 const COMPRESSIBLE = /^text\/|[/+](?:json|xml|javascript|wasm|ttf|otf)\b|icon$/;
 const MIN_COMPRESSED_BYTES = 256;
 const MAX_COMPRESSED_BYTES = 32 * 1_048_576;
+/** Bits of the code that range-parser returns. Each is set if it applies to any range of the header. */
+const RANGE_MALFORMED = 1;
+const RANGE_UNSATISFIABLE = 2;
 
 export class FileResponses {
   readonly #contents: SiteContents;
@@ -32,7 +35,8 @@ export class FileResponses {
     if (status === 200) {
       headers.push(['etag', etag]);
       headers.push(['accept-ranges', 'bytes']);
-      if (fresh({ 'if-none-match': request.headers.get('if-none-match') ?? undefined }, { etag }))
+      const validators = { getHeader: (name: string) => (name === 'etag' ? etag : undefined) };
+      if (fresh({ 'if-none-match': request.headers.get('if-none-match') }, validators))
         return { status: 304, headers, body: null };
     }
     if (range === 'unsatisfiable') {
@@ -81,17 +85,13 @@ function encodingOf({ headers }: SiteRequest, file: SiteFile): Encoding | undefi
 }
 
 /** Undefined: the whole file is sent, which is also allowed for several ranges. */
-function rangeOf(
-  { method, headers }: SiteRequest,
-  file: SiteFile,
-): parseRange.Range | 'unsatisfiable' | undefined {
+function rangeOf({ method, headers }: SiteRequest, file: SiteFile): Range | 'unsatisfiable' | undefined {
   const header = headers.get('range') ?? '';
   const isSameFile = (headers.get('if-range') ?? `"${file.hash}"`) === `"${file.hash}"`;
   if (method !== 'GET' || !header.startsWith('bytes=') || !isSameFile) return undefined;
-  // A suffix that is longer than the file means all of it, but range-parser calls it unsatisfiable.
-  if (Number(/^bytes=-(\d+)$/.exec(header)?.[1]) > file.bytes)
-    return file.bytes === 0 ? undefined : { start: 0, end: file.bytes - 1 };
-  const ranges = parseRange(file.bytes, header, { combine: true });
-  if (ranges === -1) return 'unsatisfiable';
-  return ranges !== -2 && ranges.length === 1 ? ranges[0] : undefined;
+  const { code, ranges } = parseRange(file.bytes, header);
+  if ((code & RANGE_MALFORMED) !== 0) return undefined;
+  if (ranges.length === 0 && (code & RANGE_UNSATISFIABLE) !== 0) return 'unsatisfiable';
+  const combined = combineRanges(ranges);
+  return combined.length === 1 ? combined[0] : undefined;
 }

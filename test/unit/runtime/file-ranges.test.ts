@@ -8,6 +8,11 @@ it.each([
   ['short', 'bytes=-2', 206, 'bytes 3-4/5', 'rt'],
   ['short', 'bytes=-65536', 206, 'bytes 0-4/5', 'short'],
   ['', 'bytes=-65536', 200, null, ''],
+  ['short', 'bytes=0-1,2-3', 206, 'bytes 0-3/5', 'shor'],
+  ['short', 'bytes=0-1,9-', 206, 'bytes 0-1/5', 'sh'],
+  ['short', 'bytes=0-0,3-4', 200, null, 'short'],
+  ['short', 'bytes=0-1,x', 200, null, 'short'],
+  ['short', 'bytes=3-1', 200, null, 'short'],
 ])('a site responds for the file "%s" and %s with %i', async (content, range, status, contentRange, body) => {
   const directory = mkdtempSync(join(tmpdir(), 'baton-ranges-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
