@@ -1,5 +1,5 @@
 /** Messages as any client may publish them: bytes that no NATS library would check. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const bytesOf = (...parts: readonly (string | Uint8Array)[]): Buffer =>
   Buffer.concat(parts.map((part) => Buffer.from(part)));

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connect, headers, type NatsConnectionImpl, type TlsOptions } from 'nats';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freePorts } from '../../src/hosting/ports.ts';
@@ -217,7 +217,7 @@ it('makes a call of whatever NATS stores, and continues after its last message w
   const ODD_HEADER = 'HPUB raw.a 38 38\r\nNATS/1.0\r\nOrder Id: 7\r\nKept: sound\r\n\r\n\r\n';
   const stored = await atSource(async ({ streams }, connection) => {
     await streams.add({ name: 'RAW', subjects: ['raw.>'] });
-    for (const command of [ODD_HEADER, ...fc.sample(rawPublish('raw'), { seed: 1, numRuns: 150 })])
+    for (const command of [ODD_HEADER, ...(await fc.sample(rawPublish('raw'), { seed: 1, numRuns: 150 }))])
       connection.protocol.sendCommand(command);
     await connection.request('raw.last');
     return (await streams.info('RAW')).state.last_seq;

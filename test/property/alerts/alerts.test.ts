@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import { AFTER_MS, DELIVERIES, problem, STEP_MS, Timeline } from './timeline.ts';
@@ -15,7 +15,7 @@ const period = fc.record({
   delivery: fc.constantFrom(...DELIVERIES),
 });
 
-it('with any changes of leader and failed deliveries, each lasting problem is reported, none is falsely ended, and messages are bounded', () => {
+it('with any changes of leader and failed deliveries, each lasting problem is reported, none is falsely ended, and messages are bounded', async () => {
   const property = fc.property(
     fc.array(period, { maxLength: 60, size: 'max' }),
     fc.subarray(PROBLEMS),
@@ -72,5 +72,5 @@ it('with any changes of leader and failed deliveries, each lasting problem is re
       ).toEqual([]);
     },
   );
-  fc.assert(property, { numRuns: 100, seed: 1 });
+  await fc.assert(property, { numRuns: 100, seed: 1 });
 });

@@ -1,7 +1,7 @@
 /**
  * The production scaler over any history of loads, pauses, slow starts and losses, against what it promises.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RevisionScaler, type ScaleDecision } from '../../../src/core/autoscaler/revision-scaler.ts';
 import type { CurrentScale } from '../../../src/core/autoscaler/kpa.ts';
@@ -110,27 +110,27 @@ function play({ spec, steps }: History): Moment[] {
 }
 
 /** Undefined: in every moment of all histories `holds`. */
-function counterexample(holds: (moment: Moment, scaling: ScalingSpec) => boolean): string | undefined {
+function counterexample(holds: (moment: Moment, scaling: ScalingSpec) => boolean): Promise<unknown> {
   const everywhere = fc.property(history, (drawn) =>
     play(drawn).every((moment) => holds(moment, drawn.spec.scaling)),
   );
-  return fc.defaultReportMessage(fc.check(everywhere, { numRuns: 300, seed: 1 }));
+  return fc.assert(everywhere, { numRuns: 300, seed: 1 }).catch((error: unknown) => error);
 }
 
 const most = ({ max }: ScalingSpec): number => (max === 0 ? Number.POSITIVE_INFINITY : max);
 const panics = (decision: ScaleDecision | undefined): boolean => decision?.why.panicUntilMs !== undefined;
 
 describe('for any history', () => {
-  it('the scale is within its bounds', () => {
-    const broken = counterexample(
+  it('the scale is within its bounds', async () => {
+    const broken = await counterexample(
       ({ decision: { desired } }, scaling) =>
         Number.isSafeInteger(desired) && desired >= scaling.min && desired <= most(scaling),
     );
     expect(broken).toBeUndefined();
   });
 
-  it('the decisions are the same again', () => {
-    fc.assert(
+  it('the decisions are the same again', async () => {
+    await fc.assert(
       fc.property(history, (drawn) => {
         expect(play(drawn)).toEqual(play(drawn));
       }),
@@ -138,21 +138,21 @@ describe('for any history', () => {
     );
   });
 
-  it('a request is given a sandbox', () => {
-    const broken = counterexample(({ load: now, decision }) => now === 0 || decision.desired >= 1);
+  it('a request is given a sandbox', async () => {
+    const broken = await counterexample(({ load: now, decision }) => now === 0 || decision.desired >= 1);
     expect(broken).toBeUndefined();
   });
 
-  it('nothing falls before a whole stable window was watched (AS2)', () => {
-    const broken = counterexample(
+  it('nothing falls before a whole stable window was watched (AS2)', async () => {
+    const broken = await counterexample(
       ({ atMs, have, decision }, scaling) =>
         atMs > BEGIN_MS + scaling.stableWindowMs || decision.desired >= Math.min(have, most(scaling)),
     );
     expect(broken).toBeUndefined();
   });
 
-  it('nothing falls in panic (AS1)', () => {
-    const broken = counterexample(({ before, decision }, { scaleDownDelayMs }) => {
+  it('nothing falls in panic (AS1)', async () => {
+    const broken = await counterexample(({ before, decision }, { scaleDownDelayMs }) => {
       // As published, the delay is applied to what panic wants: what it had kept from before ends in its own
       // time.
       if (before === undefined || scaleDownDelayMs > 0) return true;
@@ -161,8 +161,8 @@ describe('for any history', () => {
     expect(broken).toBeUndefined();
   });
 
-  it('zero comes after a stable window without load, and the grace (AS3)', () => {
-    const broken = counterexample(({ atMs, have, busyMs, decision }, scaling) => {
+  it('zero comes after a stable window without load, and the grace (AS3)', async () => {
+    const broken = await counterexample(({ atMs, have, busyMs, decision }, scaling) => {
       const idleMs = atMs - Math.max(BEGIN_MS, busyMs);
       const mayBeZero = idleMs >= scaling.stableWindowMs + scaling.scaleToZeroGraceMs;
       return have === 0 || decision.desired > 0 || mayBeZero;
@@ -170,8 +170,8 @@ describe('for any history', () => {
     expect(broken).toBeUndefined();
   });
 
-  it('a cycle adds no more than the rate of what was ready', () => {
-    const broken = counterexample(({ before, have, cycleReady, decision: { desired } }, scaling) => {
+  it('a cycle adds no more than the rate of what was ready', async () => {
+    const broken = await counterexample(({ before, have, cycleReady, decision: { desired } }, scaling) => {
       const allowed = Math.ceil(Math.max(1, cycleReady) * scaling.maxScaleUpRate);
       const ceiling = Math.max(have, allowed, scaling.activation, scaling.min);
       return desired <= (before?.desired ?? 0) || desired <= ceiling;
@@ -179,8 +179,8 @@ describe('for any history', () => {
     expect(broken).toBeUndefined();
   });
 
-  it('a cycle takes away no more than the rate of what was ready, down to the activation scale', () => {
-    const broken = counterexample(({ have, cycleReady, decision: { desired } }, scaling) => {
+  it('a cycle takes away no more than the rate of what was ready, down to the activation scale', async () => {
+    const broken = await counterexample(({ have, cycleReady, decision: { desired } }, scaling) => {
       const fewest = Math.min(have, Math.floor(cycleReady / scaling.maxScaleDownRate));
       // Nothing but zero is below it, and zero has its own conditions.
       return fewest < scaling.activation || desired >= Math.min(fewest, most(scaling));
@@ -188,8 +188,8 @@ describe('for any history', () => {
     expect(broken).toBeUndefined();
   });
 
-  it('silence ends at the minimum, where nothing is decided any more (AS4)', () => {
-    fc.assert(
+  it('silence ends at the minimum, where nothing is decided any more (AS4)', async () => {
+    await fc.assert(
       fc.property(history, ({ spec, steps }) => {
         const { min, stableWindowMs, scaleDownDelayMs, scaleToZeroGraceMs } = spec.scaling;
         const afterMs = stableWindowMs + scaleDownDelayMs + scaleToZeroGraceMs;
@@ -302,8 +302,8 @@ function compare({ knobs: drawn, parts, lostPct }: Published): { ours: Row[]; th
   return rows;
 }
 
-it('decides as the published algorithm does, whatever is asked of it and is lost', () => {
-  fc.assert(
+it('decides as the published algorithm does, whatever is asked of it and is lost', async () => {
+  await fc.assert(
     fc.property(published, (drawn) => {
       const { ours, theirs } = compare(drawn);
       expect(ours).toEqual(theirs);

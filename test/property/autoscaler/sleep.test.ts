@@ -1,5 +1,5 @@
 /** AS5: a scaler that sleeps, against one that is asked every second. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { IDLE_STEP_MS, RevisionScaler } from '../../../src/core/autoscaler/revision-scaler.ts';
 import { specWith, type Knobs } from '../../unit/autoscaler/fixtures.ts';
@@ -34,12 +34,12 @@ function stopsOf(given: Knobs, found: number, loads: readonly number[], sleeps: 
   }
 }
 
-it('stops each sandbox at the same time', () => {
+it('stops each sandbox at the same time', async () => {
   const loads = fc.array(fc.constantFrom(0, 1, 1, 2, 12), { maxLength: 12 });
-  const property = fc.property(knobs, fc.constantFrom(0, 1, 7), loads, (...history) => {
-    expect(stopsOf(...history, true)).toEqual(stopsOf(...history, false));
+  const property = fc.property(knobs, fc.constantFrom(0, 1, 7), loads, (spec, found, drawn) => {
+    expect(stopsOf(spec, found, drawn, true)).toEqual(stopsOf(spec, found, drawn, false));
   });
-  fc.assert(property, { numRuns: 500, seed: 1 });
+  await fc.assert(property, { numRuns: 500, seed: 1 });
 });
 
 it('keeps the whole scale-down delay if it is woken late', () => {

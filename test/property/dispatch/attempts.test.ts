@@ -1,5 +1,5 @@
 /** AT1 to AT4, for any order of the events that a dispatcher, its exchanges and a caller can produce. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, expect, it } from 'vitest';
 import { Attempts, type AttemptEffect, type AttemptEvent } from '../../../src/core/dispatch/attempts.ts';
 import type { Failure, MethodKind, Sent } from '../../../src/core/dispatch/retry-table.ts';
@@ -106,7 +106,7 @@ class World {
   }
 }
 
-it('gives one response, frees each slot once, and never has two live attempts of an unsafe request', () => {
+it('gives one response, frees each slot once, and never has two live attempts of an unsafe request', async () => {
   const seen = new Set<string>();
   const pick = fc.noBias(fc.nat(9_999));
   const script = fc.record({
@@ -130,7 +130,7 @@ it('gives one response, frees each slot once, and never has two live attempts of
     for (const kind of world.seen) seen.add(kind);
     return world.possible().length === 0 && (world.answers === 1 || world.hasLeft);
   });
-  fc.assert(property, { seed: 7, numRuns: 10_000 });
+  await fc.assert(property, { seed: 7, numRuns: 10_000 });
   expect([...seen].sort().join()).toBe(
     'cancel,fail,first wins,free,hedge,hedge wins,pause,reject,requeue,respond,send',
   );

@@ -3,7 +3,7 @@
  * keeps plain lists. What must hold after every step: DI1 to DI5 of revision-dispatch.ts, RT1 and RT2 of
  * routes.ts, and each request ends exactly once.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { revisionId } from '../../../src/lib/ids.ts';
 import { Bench, owner } from '../../unit/dispatch/fixtures.ts';
@@ -11,9 +11,9 @@ import { step, UIDS } from './steps.ts';
 import { World } from './world.ts';
 
 describe('any history', () => {
-  it('keeps slots, order, routes and every request', () => {
+  it('keeps slots, order, routes and every request', async () => {
     const seen = { dispatched: 0, rerouted: 0, keptServing: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 80, size: 'max' }), (steps) => {
         const world = new World();
         world.apply({ kind: 'deploy', uid: 7, concurrency: 1, percent: 100 });
@@ -57,8 +57,8 @@ describe('any history', () => {
     expect([...world.queued.keys()]).toEqual(['r1']);
   });
 
-  it('takes back a whole queue from an owner that has gone, in order', () => {
-    fc.assert(
+  it('takes back a whole queue from an owner that has gone, in order', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([0, 1, 2, 3], { minLength: 4, maxLength: 4 }), (order) => {
         const bench = new Bench();
         bench.put({ concurrency: 1 });

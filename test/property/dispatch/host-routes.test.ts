@@ -2,7 +2,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { posix } from 'node:path';
 import { unescape as decode } from 'node:querystring';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { HostRouteTable } from '../../../src/core/dispatch/host-route-table.ts';
 import { SpecReplica } from '../../../src/core/dispatch/spec-replica.ts';
@@ -63,7 +63,7 @@ function reference(functions: readonly RoutedFunction[], host: string, path: str
   return { kind: 'function', address: best.name, target, prefix: stripped.map((one) => `/${one}`).join('') };
 }
 
-it('matches as the reference does, after any history of batches, lookups and snapshots', () => {
+it('matches as the reference does, after any history of batches, lookups and snapshots', async () => {
   const step = fc.tuple(
     functionsOf(routeHosts),
     fc.constantFrom('batch', 'lookups first', 'snapshot', 'new epoch'),
@@ -72,7 +72,7 @@ it('matches as the reference does, after any history of batches, lookups and sna
     minLength: 15,
     maxLength: 15,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 4 }), requests, (steps, asked) => {
       const specs = new SpecReplica();
       let [fence, specIndex] = [FENCE, 1];
@@ -107,7 +107,7 @@ const READERS: Readonly<Record<string, (path: string) => string>> = {
   'a servlet container': (path) => posix.normalize(decode(withoutParameters(path))),
 };
 
-it('forwards only paths that every server reads as being under the matched route', () => {
+it('forwards only paths that every server reads as being under the matched route', async () => {
   const odd = fc.constantFrom(
     '',
     '.',
@@ -129,7 +129,7 @@ it('forwards only paths that every server reads as being under the matched route
     .array(fc.oneof(plain, odd), { minLength: 1, maxLength: 2 })
     .map((parts) => parts.join(''));
   const outcomes = new Set<string | undefined>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       functionsOf(fc.constant('x.test')),
       fc.array(pathOf(segment, 4), { minLength: 30, maxLength: 30 }),

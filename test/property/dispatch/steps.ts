@@ -1,5 +1,5 @@
 /** What happens in a random history of a dispatcher. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const UIDS = [7, 8] as const;
 

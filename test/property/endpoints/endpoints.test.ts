@@ -5,7 +5,7 @@
  * Three examples state the central rules. The property then checks the rules of endpoint-replica.ts over
  * random histories (world.ts).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { step, World, type Step } from './world.ts';
 
@@ -49,9 +49,9 @@ describe('a data plane’s copy of the endpoints', () => {
 });
 
 describe('in any history of failovers, lost messages and restarts', () => {
-  it('each copy obeys the rules of the table at every step, and finally equals the leader’s table', () => {
+  it('each copy obeys the rules of the table at every step, and finally equals the leader’s table', async () => {
     let pulls = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 80, size: 'max' }), (steps) => {
         const world = new World();
         for (const s of steps) {

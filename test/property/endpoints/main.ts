@@ -4,7 +4,8 @@
  * counterexample is shrunk.
  */
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import { inspect } from 'node:util';
+import * as fc from 'fast-check';
 import { Flags } from '../../setup/flags.ts';
 import { step, World, type Step } from './world.ts';
 
@@ -39,8 +40,11 @@ function run(steps: readonly Step[]): void {
 let failed: string | undefined;
 const history = fc.array(step, { minLength: 60, maxLength: 200, size: 'max' });
 for (let round = 0; seen.batches < wanted && failed === undefined; round++) {
-  const details = fc.check(fc.property(history, run), { seed: seed + round, numRuns: HISTORIES_AT_ONCE });
-  if (details.failed) failed = fc.defaultReportMessage(details);
+  try {
+    await fc.assert(fc.property(history, run), { seed: seed + round, numRuns: HISTORIES_AT_ONCE });
+  } catch (error) {
+    failed = inspect(error);
+  }
   process.stderr.write(`  ${seen.batches} of ${wanted} batches\n`);
 }
 

@@ -2,7 +2,7 @@
  * The numbered commands of leaders that follow one another, to a worker that is restarted now and then: both
  * ends are those of production, and everything that was ever sent may come at any time, and again (R3, R4).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CommandSession } from '../../../src/core/fleet/command-session.ts';
 import type { CommandEnvelope, WorkerCommand } from '../../../src/core/model/messages/command.ts';
@@ -248,10 +248,10 @@ class World {
 }
 
 describe('any loss, repetition and disorder of commands, under any succession of leaders and incarnations', () => {
-  it('applies each once, in order, and none of a leader that was succeeded', () => {
+  it('applies each once, in order, and none of a leader that was succeeded', async () => {
     let started = 0;
     let applied = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 80, size: 'max' }), (steps) => {
         const world = new World();
         // Somebody leads and is heard, most of the time.

@@ -3,7 +3,7 @@
  * reorders.
  */
 import { ok } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WorkerView } from '../../../src/core/fleet/worker-view.ts';
 import type { Incarnation } from '../../../src/core/model/fence.ts';
@@ -269,9 +269,9 @@ class World {
 }
 
 describe('any history of a worker', () => {
-  it('ends in the worker’s own truth, with nothing unsaid on the way and nothing undone', () => {
+  it('ends in the worker’s own truth, with nothing unsaid on the way and nothing undone', async () => {
     let changes = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 80, size: 'max' }), (steps) => {
         const world = new World();
         for (const s of steps) {

@@ -2,7 +2,7 @@
  * A late, repeated or wrong message is an operating error: it trips no assertion of the leader, and breaks
  * none of its indexes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SandboxState, SandboxStatus } from '../../../src/core/model/sandbox.ts';
 import type { WorkerReport } from '../../../src/core/model/messages/worker-report.ts';
@@ -28,7 +28,7 @@ const step = fc.record({
   model: fc.nat(12),
 });
 
-test('the leader keeps its invariants, whatever is reported about a sandbox', () => {
+test('the leader keeps its invariants, whatever is reported about a sandbox', async () => {
   let forged = 0;
   const property = fc.property(fc.array(step, { minLength: 30, maxLength: 30 }), (steps) => {
     const stage = new Stage();
@@ -82,6 +82,6 @@ test('the leader keeps its invariants, whatever is reported about a sandbox', ()
       stage.run(kind === 'wait' ? 1_200 : 25);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
   expect(forged).toBeGreaterThan(300);
 });

@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { importProject } from '../../../src/cli/deploy/lambda-project/import.ts';
 import { GATEWAY_HEADER, type ProjectFacts } from '../../../src/lib/formats.ts';
@@ -106,7 +106,7 @@ it(
   async () => {
     const directory = newDirectory();
     let checked = 0;
-    const property = fc.asyncProperty(templates, async (template) => {
+    const property = fc.property(templates, async (template) => {
       const all = await deploy(directory, template);
       for (const request of REQUESTS) {
         const choices = choicesOfAws(template, request);
@@ -134,7 +134,7 @@ it(
   { timeout: 60_000 },
   async () => {
     const directory = newDirectory();
-    const property = fc.asyncProperty(templates, async ({ routes }) => {
+    const property = fc.property(templates, async ({ routes }) => {
       const open = routes
         .filter(({ apiNumber }) => apiNumber === 0)
         .map((one) => ({ ...one, apiNumber: 1, rule: undefined, disguise: undefined }));

@@ -2,7 +2,7 @@
  * Generates Lambda projects: their routes as AWS would have them, and files that state them in ways that
  * baton may not know.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export interface Route {
   readonly method: string;

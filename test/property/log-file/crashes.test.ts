@@ -3,7 +3,7 @@
  * crashes at any moment, with a page cache that survives a killed process and not a dead machine. The witness
  * of the simulator knows what was called durable.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { prng } from '../../../src/lib/prng.ts';
 import { SimProcess } from '../../sim/process.ts';
@@ -163,7 +163,7 @@ describe('a log store on a machine that loses power', () => {
     let reopened = 0;
     let refused = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(),
         fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }),
         async (seed, steps) => {

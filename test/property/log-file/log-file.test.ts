@@ -5,7 +5,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { FileLogStore } from '../../../src/adapters/log-file/log-file.ts';
 import type { StoredEntry } from '../../../src/ports/log-store.ts';
@@ -118,7 +118,7 @@ describe('any history of saves, snapshots and crashes', () => {
   it('leaves exactly what was acknowledged', async () => {
     let reopened = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 30, size: 'max' }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 5, maxLength: 30, size: 'max' }), async (steps) => {
         const replica = new Replica();
         await replica.store.create(IDENTITY);
         await replica.store.save(batch({ hard: hard(1, '') }));

@@ -1,5 +1,5 @@
 /** What Raft asks of its store, drawn at random; whoever carries it out knows where its log ends. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export type Write =
   /** Appends from `back` entries before the end, in a term that is one higher when `newTerm` says so. */

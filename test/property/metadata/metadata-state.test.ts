@@ -3,7 +3,7 @@
  * reference implementation, and a replica that was restored from a snapshot must behave like one that has
  * applied the whole log.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { mainRevision } from '../../../src/core/model/function.ts';
@@ -122,9 +122,9 @@ const throughBytes = (command: ReturnType<typeof commandOf>): MetadataCommand =>
   command.kind === 'no-op' ? command : decodeMetadataCommand(encodeMetadataCommand(command));
 
 describe('any sequence of commands', () => {
-  it('gives the same outcomes and functions as the reference implementation', () => {
+  it('gives the same outcomes and functions as the reference implementation', async () => {
     const outcomes = new Map<string, number>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const state = new MetadataState(BOUNDS);
         const reference = new Reference();
@@ -153,8 +153,8 @@ describe('any sequence of commands', () => {
     expect(Math.min(...outcomes.values())).toBeGreaterThan(20);
   });
 
-  it('gives the same results on a replica that is restored from a snapshot at any point', () => {
-    fc.assert(
+  it('gives the same results on a replica that is restored from a snapshot at any point', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40, size: 'max' }), fc.nat(40), (steps, at) => {
         const state = new MetadataState(BOUNDS);
         let restored = new MetadataState(BOUNDS);

@@ -4,7 +4,7 @@
  * 1.
  */
 import { strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonical } from '../../../src/core/model/canonical.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
@@ -121,9 +121,9 @@ class Chronicle {
 }
 
 describe('any sequence of deployments, routes, tags and deletions', () => {
-  it('leaves routes that add up to 100 and name retained revisions, and never changes a revision or reuses its number', () => {
+  it('leaves routes that add up to 100 and name retained revisions, and never changes a revision or reuses its number', async () => {
     const outcomes = new Map<string, number>();
-    fc.assert(
+    await fc.assert(
       fc.property(history, (commands) => {
         const state = new MetadataState();
         const chronicle = new Chronicle();
@@ -149,9 +149,9 @@ describe('any sequence of deployments, routes, tags and deletions', () => {
     expect(Math.min(...outcomes.values())).toBeGreaterThan(20);
   });
 
-  it('takes effect once, even if another leader proposes each request again with its own epoch, time and limit', () => {
+  it('takes effect once, even if another leader proposes each request again with its own epoch, time and limit', async () => {
     const deployed = { epoch: 9, createdMs: 1_234, keep: 1 };
-    fc.assert(
+    await fc.assert(
       fc.property(history, (commands) => {
         const state = new MetadataState();
         for (const command of commands) {
@@ -224,8 +224,8 @@ const logged = (command: Mutation): Uint8Array =>
   command.kind === 'put-function-1' ? encodeCommandOfFormat1(command) : encodeMetadataCommand(command);
 
 describe('replicas', () => {
-  it('have the same state and outcomes whether they replay the log or start from a snapshot, also of format 1', () => {
-    fc.assert(
+  it('have the same state and outcomes whether they replay the log or start from a snapshot, also of format 1', async () => {
+    await fc.assert(
       fc.property(historyOfFormat1, history, fc.nat(52), (old, recent, at) => {
         const replayed = new MetadataState();
         const format1 = new ReplicaOfFormat1();

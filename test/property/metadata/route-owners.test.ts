@@ -2,7 +2,7 @@
  * Specifies which function may claim a route, by comparison with a reference implementation that scans all
  * functions.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/wire/metadata-codec.ts';
@@ -45,9 +45,9 @@ function expected(
     : 'put';
 }
 
-it('the replicated state grants and rejects routes like the reference implementation, also after a snapshot', () => {
+it('the replicated state grants and rejects routes like the reference implementation, also after a snapshot', async () => {
   const outcomes = new Set<string | undefined>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 12, maxLength: 12 }), (steps) => {
       let state = new MetadataState(BOUNDS);
       const held = new Map<string, readonly string[]>();

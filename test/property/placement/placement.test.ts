@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PLACEMENT_STRATEGIES } from '../../../src/core/model/function.ts';
 import type { PlacementRequest } from '../../../src/core/placement/placement.ts';
@@ -99,8 +99,8 @@ describe('for any sequence of placements, removals, cordons, deaths and joins', 
     fc.array(step, { minLength: 1, maxLength: 60 }),
   ] as const;
 
-  it('nothing is over capacity, cordon and selector hold, and what fits somewhere is placed; the same again', () => {
-    fc.assert(
+  it('nothing is over capacity, cordon and selector hold, and what fits somewhere is placed; the same again', async () => {
+    await fc.assert(
       fc.property(...history, (first, steps) => {
         expect(play(first, steps)).toEqual(play(first, steps));
       }),
@@ -125,8 +125,8 @@ describe('on equal workers', () => {
 
   it.each(['round-robin', 'least-allocated'] as const)(
     '%s gives nobody two more than another',
-    (strategy) => {
-      fc.assert(
+    async (strategy) => {
+      await fc.assert(
         fc.property(...shape, (size, placements) => {
           const each = counts(size, placements, strategy);
           expect(each.reduce((sum, count) => sum + count, 0)).toBe(placements);
@@ -137,8 +137,8 @@ describe('on equal workers', () => {
     },
   );
 
-  it('bin-packing opens a worker when those before it are full', () => {
-    fc.assert(
+  it('bin-packing opens a worker when those before it are full', async () => {
+    await fc.assert(
       fc.property(...shape, (size, placements) => {
         const workers = fleet(size);
         const placer = new Placer(prng(1));

@@ -2,7 +2,7 @@
  * The speed of an election after NATS has shown that the leader is gone. It takes a few messages and disk
  * writes instead of an election timeout, whichever follower gets that hint first.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/lib/ids.ts';
 import { TimedReplicas } from './timed.ts';
@@ -51,13 +51,13 @@ function elect(seed: number, size: number, hintsMs: readonly number[], proposedM
 
 test.each([3, 5])(
   '%i replicas elect a new leader within 150 ms after all followers know that the old one is gone',
-  (size) => {
+  async (size) => {
     const times = fc.tuple(
       fc.nat(),
       fc.array(hintMs, { minLength: size - 1, maxLength: size - 1 }),
       fc.nat({ max: 12 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(times, ([seed, hintsMs, proposedMs]) => {
         expect(elect(seed, size, hintsMs, proposedMs)).toBeLessThan(150);
       }),

@@ -9,7 +9,7 @@
  *
  * When the faults stop, the replicas must elect a leader, commit a proposal and reach the same state.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { World } from './network.ts';
 
@@ -120,8 +120,8 @@ describe.each([3, 5])('%i replicas', (size) => {
     ['with a compaction every 7 entries', 7],
   ])(
     'have one leader per term, apply the same entries, and recover from any faults, %s',
-    (_how, compactEvery) => {
-      fc.assert(
+    async (_how, compactEvery) => {
+      await fc.assert(
         fc.property(fc.nat(), fc.array(step, { minLength: 20, maxLength: 160 }), (seed, steps) => {
           const world = new World(seed, size, { lossPct: 5, duplicatePct: 10, compactEvery });
           for (const s of steps) run(world, s);

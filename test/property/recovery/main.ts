@@ -10,8 +10,9 @@
  * were found. The last line, on stderr, has the verdict and the command that repeats a failure.
  */
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Flags } from '../../setup/flags.ts';
+import { checkProperty } from '../check.ts';
 import { Cluster } from './model/cluster.ts';
 import { longHistory, type History } from './histories/generators.ts';
 import { Players } from './roles/child-process.ts';
@@ -65,8 +66,8 @@ function check(history: History): void {
 }
 
 const players = new Players();
-const details = await fc.check(
-  fc.asyncProperty(longHistory, async (history) => {
+const details = await checkProperty(
+  fc.property(longHistory, async (history) => {
     check(history);
     if (!isShrinking && (tally.runs - 1) % every === 0) await players.play(history);
   }),

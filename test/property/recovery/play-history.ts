@@ -1,5 +1,6 @@
 /** Plays one history, checks the cluster after its faults, and prints a counterexample as a script. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { checkProperty } from '../check.ts';
 import { Cluster } from './model/cluster.ts';
 import type { History } from './histories/generators.ts';
 import { checkAfterFaults } from './checks/after-faults.ts';
@@ -69,12 +70,13 @@ export interface Counterexample {
 }
 
 /** @throws Error with the promise that the shrunk counterexample breaks, and its script */
-export function assertHistories(
+export async function assertHistories(
   histories: fc.Arbitrary<History>,
   check: (history: History) => void,
   options: { readonly seed: number; readonly runs: number },
-): void {
-  const details = fc.check(fc.property(histories, check), {
+): Promise<void> {
+  const property = fc.property(histories, (history) => check(history));
+  const details = await checkProperty(property, {
     seed: options.seed,
     numRuns: options.runs,
     endOnFailure: !SHORTENS,

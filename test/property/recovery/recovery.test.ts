@@ -56,17 +56,17 @@ import { finish } from './test-cluster.ts';
 import { take } from './histories/steps.ts';
 
 describe('a cluster whose leader is replaced at any moment', () => {
-  test('keeps the recovery properties through any history of faults, and converges afterwards (R1 to R8, R10)', () => {
+  test('keeps the recovery properties through any history of faults, and converges afterwards (R1 to R8, R10)', async () => {
     let resumes = 0;
-    assertHistories(anyHistory, (history) => void (resumes += runToRest(history).checks.resumes), {
+    await assertHistories(anyHistory, (history) => void (resumes += runToRest(history).checks.resumes), {
       seed: 1,
       runs: 130,
     });
     expect(resumes).toBeGreaterThan(20);
   });
 
-  test('stops no sandbox, starts no duplicate and fails no request if only the control plane has faults (R2)', () => {
-    assertHistories(
+  test('stops no sandbox, starts no duplicate and fails no request if only the control plane has faults (R2)', async () => {
+    await assertHistories(
       controlPlaneHistory,
       (history) => {
         const cluster = serving(history);
@@ -82,9 +82,9 @@ describe('a cluster whose leader is replaced at any moment', () => {
     );
   });
 
-  test('fails no request while workers are drained, and moves their sandboxes', () => {
+  test('fails no request while workers are drained, and moves their sandboxes', async () => {
     let moved = 0;
-    assertHistories(
+    await assertHistories(
       maintenanceHistory,
       (history) => {
         const cluster = serving(history);
@@ -98,8 +98,8 @@ describe('a cluster whose leader is replaced at any moment', () => {
     expect(moved).toBeGreaterThan(50);
   });
 
-  test('fails no request and makes none wait for a start while serving functions are updated (R9)', () => {
-    assertHistories(
+  test('fails no request and makes none wait for a start while serving functions are updated (R9)', async () => {
+    await assertHistories(
       updateHistory,
       (history) => {
         const cluster = serving(history);
@@ -112,8 +112,8 @@ describe('a cluster whose leader is replaced at any moment', () => {
     );
   });
 
-  test('never lets two data planes enforce one concurrency limit at the same time', () => {
-    assertHistories(ownershipHistory, (history) => void runToRest(history), { seed: 3, runs: 50 });
+  test('never lets two data planes enforce one concurrency limit at the same time', async () => {
+    await assertHistories(ownershipHistory, (history) => void runToRest(history), { seed: 3, runs: 50 });
   });
 });
 

@@ -2,7 +2,7 @@
  * The histories of recovery.test.ts, played by the production roles in the simulator's world: a few, and what
  * shows that a broken promise would be noticed there.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { TableView } from '../../../src/data-plane/tables/table-view.ts';
 import { encodeEndpointBatch } from '../../../src/wire/broadcast-codec.ts';
@@ -50,8 +50,9 @@ async function held(one: History): Promise<Played> {
 describe('the roles', () => {
   test('keep what there is and come to rest, whatever happens', async () => {
     const played: Played[] = [];
-    for (const one of fc.sample(longHistory, { seed: 1, numRuns: 7 })) played.push(await held(one));
-    for (const one of fc.sample(ownershipHistory, { seed: 3, numRuns: 4 })) played.push(await held(one));
+    for (const one of await fc.sample(longHistory, { seed: 1, numRuns: 7 })) played.push(await held(one));
+    for (const one of await fc.sample(ownershipHistory, { seed: 3, numRuns: 4 }))
+      played.push(await held(one));
     expect(played.reduce((sum, { failovers }) => sum + failovers, 0)).toBeGreaterThan(30);
     expect(played.flatMap(({ tasks }) => tasks)).toEqual(
       expect.arrayContaining(['run', 'release', 'process']),
@@ -59,7 +60,7 @@ describe('the roles', () => {
   });
 
   test('end nothing, fail nothing and start no second fleet while only the control plane suffers', async () => {
-    for (const one of fc.sample(controlPlaneHistory, { seed: 2, numRuns: 4 })) {
+    for (const one of await fc.sample(controlPlaneHistory, { seed: 2, numRuns: 4 })) {
       const cluster = await serving(one);
       const fleet = fleetOf(cluster);
       await finishLater(play(cluster, one));
@@ -71,7 +72,7 @@ describe('the roles', () => {
   });
 
   test('fail no request while functions that serve are updated', async () => {
-    for (const one of fc.sample(updateHistory, { seed: 5, numRuns: 3 })) {
+    for (const one of await fc.sample(updateHistory, { seed: 5, numRuns: 3 })) {
       const cluster = await serving(one);
       await finishLater(play(cluster, one));
       await finishLater(rest(cluster));

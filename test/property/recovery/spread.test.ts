@@ -34,9 +34,9 @@ function onOneHost(cluster: Cluster): string[] {
     );
 }
 
-test('every minimum of two or more ends on several hosts, and no request fails on the way', () => {
+test('every minimum of two or more ends on several hosts, and no request fails on the way', async () => {
   let moved = 0;
-  assertHistories(
+  await assertHistories(
     anyHistory.map((history) => ({
       ...history,
       of: { ...history.of, workers: 3 + (history.of.workers % 2) },

@@ -1,5 +1,5 @@
 /** Functions at scale zero wait for full workers, whose places become free one by one. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Stage } from '../../unit/leader/stage.ts';
 
@@ -46,12 +46,12 @@ function play({ slots, waiters, deletes }: Rush): string[] {
     .map((name) => name.replace(/-\d+$/, ''));
 }
 
-it('a waiting caller goes before queued calls, which get every fourth place', () => {
+it('a waiting caller goes before queued calls, which get every fourth place', async () => {
   const property = fc.property(rushes, (rush) => {
     const callers = rush.waiters.filter((one) => one === 'caller');
     const jobs = rush.waiters.filter((one) => one === 'job');
     const expected = rush.waiters.flatMap(() => [...callers.splice(0, 3), ...jobs.splice(0, 1)]);
     expect(play(rush)).toEqual(expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 15 });
+  await fc.assert(property, { seed: 1, numRuns: 15 });
 });

@@ -1,6 +1,6 @@
 /** The rules for making room, over generated clusters. test/mutants/scaling/room.ts breaks each of them. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { listCandidates } from '../../../src/core/leader/capacity/candidates.ts';
 import { makeRoom } from '../../../src/core/leader/capacity/make-room.ts';
@@ -19,17 +19,17 @@ import {
 } from './clusters.ts';
 
 /** @param check returns false if the rule says nothing about this cluster */
-function forAllClusters(check: (cluster: Cluster, scene: Scene) => boolean): void {
+async function forAllClusters(check: (cluster: Cluster, scene: Scene) => boolean): Promise<void> {
   let checked = 0;
   const property = fc.property(clusters, (cluster) => {
     if (check(cluster, sceneOf(cluster))) checked++;
   });
-  fc.assert(property, { seed: 1, numRuns: 600 });
+  await fc.assert(property, { seed: 1, numRuns: 600 });
   assert.ok(checked >= 50, `only ${checked} clusters were checked`);
 }
 
-function forAllVictims(check: (cluster: Cluster, victims: Victims, scene: Scene) => void): void {
-  forAllClusters((cluster, scene) => {
+function forAllVictims(check: (cluster: Cluster, victims: Victims, scene: Scene) => void): Promise<void> {
+  return forAllClusters((cluster, scene) => {
     const { s, need } = scene;
     const victims = chooseVictims(s, need, (list) => listCandidates(s, need, list));
     if (victims !== undefined) check(cluster, victims, scene);
@@ -64,16 +64,16 @@ const hasNeedless = (cluster: Cluster, victims: Victims): boolean =>
     ),
   );
 
-it('a guessed size stops only sandboxes that the grace period alone keeps', () => {
-  forAllVictims((cluster, victims) => {
+it('a guessed size stops only sandboxes that the grace period alone keeps', async () => {
+  await forAllVictims((cluster, victims) => {
     if (victims.sandboxes.every((one) => onlyGraceKeeps(tenantOf(cluster, one)))) return;
     const request = { ...victims.request, sizeMiB: cluster.knownMiB };
     assert.ok(!hasNeedless(cluster, { ...victims, request }));
   });
 });
 
-it('a guessed size never refuses or delays a first sandbox for which nothing gives way', () => {
-  forAllClusters(({ workers, tenants }, { s, taker }) => {
+it('a guessed size never refuses or delays a first sandbox for which nothing gives way', async () => {
+  await forAllClusters(({ workers, tenants }, { s, taker }) => {
     if (!workers.some(({ slots, cpuMillis }) => slots > 0 && cpuMillis > 0)) return false;
     assert.ok(tenants.some(onlyGraceKeeps) || mayUseReserve(s, taker));
     assert.equal(typeof placeInReserve(s, taker), 'object');
@@ -81,20 +81,20 @@ it('a guessed size never refuses or delays a first sandbox for which nothing giv
   });
 });
 
-it('no victim is needless', () => {
-  forAllVictims((cluster, victims) => assert.ok(!hasNeedless(cluster, victims)));
+it('no victim is needless', async () => {
+  await forAllVictims((cluster, victims) => assert.ok(!hasNeedless(cluster, victims)));
 });
 
-it('nothing stops if the need would still not fit', () => {
-  forAllVictims((cluster, victims, { need }) => {
+it('nothing stops if the need would still not fit', async () => {
+  await forAllVictims((cluster, victims, { need }) => {
     const least = { ...need.request, sizeMiB: cluster.knownMiB, mayUseReserve: true };
     const request = cluster.isEssential ? least : need.request;
     assert.ok(fitsWithout(cluster, { ...victims, request }, victims.sandboxes));
   });
 });
 
-it('min is never a victim, however often room is made', () => {
-  forAllClusters(({ tenants }, { s, need }) => {
+it('min is never a victim, however often room is made', async () => {
+  await forAllClusters(({ tenants }, { s, need }) => {
     let rounds = 0;
     while (makeRoom(s, need) !== undefined) rounds++;
     for (const { id, placed } of s.revisions.touched()) {
@@ -105,8 +105,8 @@ it('min is never a victim, however often room is made', () => {
   });
 });
 
-it('a function that is being deployed keeps a sandbox, unless the grace period alone keeps it', () => {
-  forAllClusters((cluster, { s, need }) => {
+it('a function that is being deployed keeps a sandbox, unless the grace period alone keeps it', async () => {
+  await forAllClusters((cluster, { s, need }) => {
     const victims = makeRoom(s, { isDeploying: () => true, ...need });
     for (const victim of victims?.sandboxes ?? []) {
       const siblings = [...(s.revisions.get(victim.revision)?.placed ?? [])];
@@ -116,8 +116,8 @@ it('a function that is being deployed keeps a sandbox, unless the grace period a
   });
 });
 
-it('a victim has its whole time to exit, unless the grace period alone kept it and it has no volume', () => {
-  forAllClusters((cluster, { s, need }) => {
+it('a victim has its whole time to exit, unless the grace period alone kept it and it has no volume', async () => {
+  await forAllClusters((cluster, { s, need }) => {
     const victims = makeRoom(s, need);
     for (const victim of victims?.sandboxes ?? []) {
       const tenant = tenantOf(cluster, victim);

@@ -1,7 +1,7 @@
 /** No file that is ignored or looks like a secret can be fetched from a site, in any layout. */
 import { symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { packageFunction, type PackagedFunction } from '../../../src/packaging/package-function.ts';
 import { project, served } from '../../unit/packaging/served.ts';
@@ -87,7 +87,7 @@ const placed = fc.record({
 
 it.for(Object.entries(LAYOUTS))('a site %s serves its page and no private file', async ([, layout]) => {
   const { sources, output } = layout;
-  const property = fc.asyncProperty(fc.array(placed, { minLength: 4, maxLength: 12 }), async (entries) => {
+  const property = fc.property(fc.array(placed, { minLength: 4, maxLength: 12 }), async (entries) => {
     const site: Files = { 'index.html': 'home' };
     const rules: Record<string, string> = { '.gitignore': output === undefined ? '' : `/${output}\n` };
     for (const { file, below, isAnchored } of entries) {

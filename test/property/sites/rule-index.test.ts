@@ -1,5 +1,5 @@
 /** The index of a site's rules changes only how many of them a request tries. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { SiteRules } from '../../../src/lib/formats.ts';
 import { readSiteRules } from '../../../src/packaging/formats/site-rules.ts';
@@ -34,7 +34,7 @@ function outcomeOf(rules: Rules, host: string, path: string, aliases: readonly s
   return [rules.redirectsOf(request, path, aliases).map(({ to }) => to), headers];
 }
 
-it('indexed rules match exactly as if each were tried', () => {
+it('indexed rules match exactly as if each were tried', async () => {
   const hosts = fc.constantFrom('a.test', 'b.test:80', 'other');
   const requests = fc.tuple(hosts, fc.nat(), joined(2, ...PLAIN), fc.nat(3), joined(4, ...PLAIN));
   let matched = 0;
@@ -60,11 +60,11 @@ it('indexed rules match exactly as if each were tried', () => {
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
   expect(matched).toBeGreaterThan(2_000);
 });
 
-it('the candidates include each rule whose texts are in the subject', () => {
+it('the candidates include each rule whose texts are in the subject', async () => {
   const text = joined(4, 'a', 'b', '/');
   const property = fc.property(
     fc.array(fc.array(text, { maxLength: 3 })),
@@ -76,7 +76,7 @@ it('the candidates include each rule whose texts are in the subject', () => {
       );
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 it.each([

@@ -1,5 +1,5 @@
 /** No function can take a worker's starts from the others (SQ8 and SQ9 of src/core/worker/start-queue.ts). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { StartQueue, type Start } from '../../../src/core/worker/start-queue.ts';
 import { functionName, sandboxId } from '../../../src/lib/ids.ts';
@@ -58,8 +58,8 @@ function startsBefore({ cores, earlier, flood, ends }: Scene, victimsCallers: nu
 /** In a plain round, each earlier function and the flood have one start before the victim. */
 const roundOf = ({ earlier }: Scene): number => earlier.length + 1;
 
-it('a flood delays the first start of a function with one caller by half a round at most', () => {
-  fc.assert(
+it('a flood delays the first start of a function with one caller by half a round at most', async () => {
+  await fc.assert(
     fc.property(scenes(1), (scene) => {
       expect(startsBefore(scene, 1)).toBeLessThanOrEqual(1.5 * roundOf(scene) + 1);
     }),
@@ -67,8 +67,8 @@ it('a flood delays the first start of a function with one caller by half a round
   );
 });
 
-it('if more functions queue behind it, the flood gets at most 16 further starts in advance', () => {
-  fc.assert(
+it('if more functions queue behind it, the flood gets at most 16 further starts in advance', async () => {
+  await fc.assert(
     fc.property(scenes(1), fc.nat(100), (scene, later) => {
       expect(startsBefore(scene, 1, later)).toBeLessThanOrEqual(1.5 * roundOf(scene) + 1 + 16);
     }),
@@ -76,8 +76,8 @@ it('if more functions queue behind it, the flood gets at most 16 further starts 
   );
 });
 
-it('a start without a caller begins within four rounds', () => {
-  fc.assert(
+it('a start without a caller begins within four rounds', async () => {
+  await fc.assert(
     fc.property(scenes(0), (scene) => {
       expect(startsBefore(scene, 0)).toBeLessThan(4 * roundOf(scene));
     }),

@@ -214,7 +214,7 @@ const register: Model<number, { write: number | undefined }, number> = {
   },
 };
 
-it('agrees with brute force on random histories, legal and illegal', () => {
+it('agrees with brute force on random histories, legal and illegal', async () => {
   const operation = fc.record({
     client: fc.constantFrom('a', 'b', 'c'),
     callMs: fc.nat(20),
@@ -225,7 +225,7 @@ it('agrees with brute force on random histories, legal and illegal', () => {
   });
   let legal = 0;
   let illegal = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 7 }), (drawn) => {
       const history = drawn.map(({ client, callMs, takesMs, lost, write, read }) => ({
         client,

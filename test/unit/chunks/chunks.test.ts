@@ -2,7 +2,7 @@
  * What is larger than a message travels in chunks bound to one index or seq, and is put together again or not
  * at all.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/lib/limits.ts';
 import { Assembler, chunkAt, chunkCount } from '../../../src/wire/chunks.ts';
@@ -72,7 +72,7 @@ describe('assembling', () => {
     expect(assembler.add(9, 0, 1, c)).toEqual(c);
   });
 
-  it('survives any loss, repetition and disorder: what it yields is one of the wholes that were sent', () => {
+  it('survives any loss, repetition and disorder: what it yields is one of the wholes that were sent', async () => {
     const wholes = new Map([
       [1, [a, b, c]],
       [2, [c, a]],
@@ -80,7 +80,7 @@ describe('assembling', () => {
     ]);
     const message = fc.record({ bound: fc.integer({ min: 1, max: 3 }), chunk: fc.nat(2) });
     let yielded = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 40, size: 'max' }), (messages) => {
         const one = new Assembler();
         for (const { bound, chunk } of messages) {

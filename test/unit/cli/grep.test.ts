@@ -1,5 +1,5 @@
 /** The texts that workers search for must not exclude a line that the user's search matches. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { searchablePart } from '../../../src/api/resources/call-aliases.ts';
 import { grepOf, type Grep } from '../../../src/cli/logs/grep.ts';
@@ -113,7 +113,7 @@ const { alternatives: sampled } = fc.letrec<Record<'alternatives' | 'sequence' |
   ),
 }));
 
-it('an expanded pattern finds exactly the lines of the plain one, within the limits of the API', () => {
+it('an expanded pattern finds exactly the lines of the plain one, within the limits of the API', async () => {
   let matched = 0;
   const property = fc.property(sampled, joined(3, 'a', 'b', '1', ' '), ([pattern, sample], other) => {
     const grep = grepOf(pattern);
@@ -125,11 +125,11 @@ it('an expanded pattern finds exactly the lines of the plain one, within the lim
     expect(grep.containsAny.length).toBeLessThanOrEqual(limits.logSearchTexts);
     expect([grep.contains, ...grep.containsAny].join(' ')).not.toMatch(/\p{Surrogate}/u);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_500 });
+  await fc.assert(property, { seed: 1, numRuns: 1_500 });
   expect(matched).toBeGreaterThan(1_000);
 });
 
-it('excludes no matching line', () => {
+it('excludes no matching line', async () => {
   const patterns = joined(
     6,
     'a',
@@ -160,7 +160,7 @@ it('excludes no matching line', () => {
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  await fc.assert(property, { seed: 1, numRuns: 3_000 });
 });
 
 it('for a view token, workers get no part that could lie in the random part of a call id', () => {

@@ -1,7 +1,7 @@
 /** Bodies that share the deflater, within and beyond its bounds. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ZlibDeflater } from '../../../src/adapters/system/deflater.ts';
 import { Compression } from '../../../src/data-plane/compression/compression.ts';
@@ -48,7 +48,7 @@ it('interleaved bodies decode to their own bytes, whichever pieces time out (GZ2
     turns: fc.nat(20),
     expires: fc.constantFrom(false, false, false, true),
   });
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
     const { deflater, expire } = newDeflater();
     const bodies = Array.from({ length: 4 }, () => {
       const pipe = new BodyPipe(ignore, ignore);

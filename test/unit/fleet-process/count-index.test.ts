@@ -1,18 +1,18 @@
 /** Which workers claim a revision: the same as walking the fleet, whatever happened before. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CountIndex, type Reporter } from '../../../src/core/leader/cluster/count-index.ts';
 import { revisionId } from '../../../src/lib/ids.ts';
 
 const REVISIONS = [1, 2, 3].map((id) => revisionId(id));
 
-it('finds those that claim it and have shown no inventory', () => {
+it('finds those that claim it and have shown no inventory', async () => {
   const step = fc.record({
     worker: fc.nat(3),
     hasInventory: fc.boolean(),
     counted: fc.subarray(REVISIONS),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const index = new CountIndex<{ view: Reporter['view'] }>();
       const workers: { view: Reporter['view'] }[] = Array.from({ length: 4 }, () => ({

@@ -17,7 +17,7 @@ function argumentsAt(text: string, start: number): string {
 
 /** Returns the line of each run whose last argument is no object with a seed, and no constant with one. */
 function unseededLines(text: string): number[] {
-  return [...text.matchAll(/\bfc\.(?:assert|check|sample)\(/g)].flatMap(({ 0: call, index }) => {
+  return [...text.matchAll(/\bfc\.(?:assert|sample)\(/g)].flatMap(({ 0: call, index }) => {
     const [, last = ''] = /,\s*(\{[^{}]*\}|\w+),?\s*$/.exec(argumentsAt(text, index + call.length)) ?? [];
     const options = /^\w+$/.test(last) ? new RegExp(`const ${last} = .*`).exec(text)?.[0] : last;
     return /\bseed\b/.test(options ?? '') ? [] : [text.slice(0, index).split('\n').length];
@@ -39,7 +39,7 @@ test.each([
   'fc.assert(property);',
   'fc.assert(property, { numRuns: 5 });',
   'fc.assert(fc.property(fc.nat(), (seed) => play({ seed })));',
-  'const RUNS = { numRuns: 5 }; fc.check(property, RUNS);',
+  'const RUNS = { numRuns: 5 }; fc.assert(property, RUNS);',
   'fc.sample(values, 5);',
 ])('the check finds %j', (planted) => {
   expect(unseededLines(planted)).toEqual([1]);

@@ -2,7 +2,7 @@
  * The domain-free library: what its promises are, each with an example that would break another
  * implementation.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assert, AssertionError, unreachable } from '../../../src/lib/assert.ts';
 import { crc32c } from '../../../src/lib/crc32c.ts';
@@ -73,8 +73,8 @@ describe('crc32c', () => {
 });
 
 describe('hex', () => {
-  it('gives back the bytes', () => {
-    fc.assert(
+  it('gives back the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         expect(fromHex(toHex(bytes))).toEqual(bytes);
       }),
@@ -181,8 +181,8 @@ describe('lanes', () => {
   const sum = (list: readonly string[]): Lanes =>
     list.reduce((acc, text) => addLanes(acc, hashText(text)), ZERO);
 
-  it('a set has one hash, in any order and by any history', () => {
-    fc.assert(
+  it('a set has one hash, in any order and by any history', async () => {
+    await fc.assert(
       fc.property(texts, texts, fc.nat(), (kept, passing, turn) => {
         const at = kept.length === 0 ? 0 : turn % kept.length;
         const other = [...kept.slice(at), ...kept.slice(0, at)].reverse();
@@ -211,8 +211,8 @@ describe('lanes', () => {
     expect(new Set(hashText('x')).size).toBe(4);
   });
 
-  it('of the first lane alone is what that is in all four', () => {
-    fc.assert(
+  it('of the first lane alone is what that is in all four', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(hashLane(text)).toBe(hashText(text)[0]);
       }),

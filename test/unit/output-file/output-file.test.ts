@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { OutputFiles } from '../../../src/adapters/output-file/output-file.ts';
 import {
@@ -237,7 +237,7 @@ it('pages in either direction have each matching line once, also when every sear
   });
   const paging = { limit: fc.constantFrom(7, 1_000), isBack: fc.boolean(), isLate: fc.boolean() };
   const queries = fc.record({ filter: filters, sandbox: sometimes('', 's1'), ...paging });
-  const property = fc.asyncProperty(queries, async ({ filter, sandbox, limit, isBack, isLate }) => {
+  const property = fc.property(queries, async ({ filter, sandbox, limit, isBack, isLate }) => {
     const found: number[] = [];
     for (let page: LogReply | undefined; page?.more !== false;) {
       const place = { [isBack ? 'before' : 'after']: page?.cursor ?? 0 };

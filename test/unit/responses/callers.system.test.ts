@@ -14,7 +14,7 @@ it.for(Object.entries(CALLERS).map(([name, { needs }], seed) => ({ name, needs, 
   async ({ name, needs, seed }, { skip }) => {
     skip(!isOnPath(needs), `${needs} is not installed`);
     // curl needs a process for each request.
-    const scenarios = drawScenarios(seed, needs === 'curl' ? 8 : 30);
+    const scenarios = await drawScenarios(seed, needs === 'curl' ? 8 : 30);
     const { differences } = await new Comparison(callers.stage, await callers.start(name), PATIENCE_MS).run(
       scenarios,
     );

@@ -19,7 +19,7 @@ const values = flags.parse({
 });
 const seed = flags.whole('seed', values.seed);
 const all = Object.entries(CALLERS);
-const scenarios = drawScenarios(seed, flags.whole('responses', values.responses, all.length));
+const scenarios = await drawScenarios(seed, flags.whole('responses', values.responses, all.length));
 const chosen = all.filter(([name]) => name.includes(values.only));
 if (chosen.length === 0) flags.refuse(`--only: no such caller — there is ${Object.keys(CALLERS).join(', ')}`);
 for (const [name, { needs }] of chosen)

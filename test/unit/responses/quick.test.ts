@@ -12,6 +12,6 @@ it('Node’s client sees the same through baton as directly', async () => {
   const stage = await openStage();
   onTestFinished(() => stage.close());
   const caller = { name: 'Node', client: nodeClient({}), readsTrailers: true };
-  const { differences } = await new Comparison(stage, caller, 20_000).run(drawScenarios(1, 12));
+  const { differences } = await new Comparison(stage, caller, 20_000).run(await drawScenarios(1, 12));
   expect(summaryOf(differences)).toEqual([]);
 });

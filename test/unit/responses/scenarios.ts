@@ -1,5 +1,5 @@
 /** Generates requests, and the responses that an application gives to them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export type Header = readonly [name: string, value: string];
 
@@ -171,6 +171,6 @@ function consistent(drawn: Scenario): Scenario {
   };
 }
 
-export function drawScenarios(seed: number, count: number): Scenario[] {
-  return fc.sample(independent.map(consistent), { seed, numRuns: count, unbiased: true });
+export function drawScenarios(seed: number, count: number): Promise<Scenario[]> {
+  return fc.sample<Scenario>(independent.map(consistent), { seed, numRuns: count, plugins: [fc.unbiased()] });
 }

@@ -8,7 +8,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { keep } from '../../../src/runtime/caller-signal.ts';
 import { DEFERRED, installClasses } from '../../../src/runtime/deferred/globals.ts';
@@ -125,10 +125,14 @@ function partsOf(message: string): unknown {
 
 test('any sequence of operations gives the same results, errors and bytes as Node’s classes', async () => {
   await fc.assert(
-    fc.asyncProperty(sent, fc.tuple(program, returned, program), async (request, steps) => {
+    fc.property(sent, fc.tuple(program, returned, program), async (request, steps) => {
       expect(await exchange(DEFERRED, request, steps)).toEqual(await exchange(NODE, request, steps));
     }),
-    { seed: Number(process.env['SEED'] ?? 77), numRuns: Number(process.env['RUNS'] ?? 400), timeout: 10_000 },
+    {
+      seed: Number(process.env['SEED'] ?? 77),
+      numRuns: Number(process.env['RUNS'] ?? 400),
+      plugins: [fc.timeout(10_000)],
+    },
   );
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeFromShim, encodeMessage, type FromShim } from '../../../src/runtime/protocol.ts';
 
@@ -26,8 +26,8 @@ describe('what comes out of a sandbox (SP1)', () => {
     expect(decodeFromShim(line)).toBeUndefined();
   });
 
-  test('nothing that a function may write throws', () => {
-    fc.assert(
+  test('nothing that a function may write throws', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (line) => {
         const message = decodeFromShim(line);
         expect([undefined, 'booted', 'ready', 'failed']).toContain(message?.kind);

@@ -3,7 +3,7 @@
  * of classes.
  */
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { WebClasses } from '../../../src/runtime/web-classes.ts';
 
 /** The objects that a program has so far. The first request is the caller's. */

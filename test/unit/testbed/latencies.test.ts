@@ -1,10 +1,10 @@
 /** Percentiles in bounded memory, compared with sorting. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Latencies } from '../../../cluster/testbed/latencies.ts';
 
-it('are those of the sorted values, to a hundredth', () => {
-  fc.assert(
+it('are those of the sorted values, to a hundredth', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0.02, max: 60_000, noNaN: true }), { minLength: 1, maxLength: 300 }),
       (values) => {

@@ -1,7 +1,7 @@
 /**
  * The ticks of a schedule: its timetable, and the decisions over outages, overlaps and changes of the clock.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { tickText, timetableOf } from '../../../src/api/resources/function-keys/timetable.ts';
 import type { Schedule } from '../../../src/core/model/functions/trigger.ts';
@@ -212,10 +212,10 @@ describe('a change of the clock', () => {
     expect([4, 5, 9].map(until)).toEqual([undefined, 8 * HOUR, undefined]);
   });
 
-  it('lets an interval continue within a period after any steps', () => {
+  it('lets an interval continue within a period after any steps', async () => {
     const minutes = fc.array(fc.integer({ min: 0, max: 300 }), { maxLength: 30 });
     const policies = fc.constantFrom<Pick<Schedule, 'missed'>>({}, { missed: 'all' }, { missed: 'none' });
-    fc.assert(
+    await fc.assert(
       fc.property(minutes, policies, (steps, policy) => {
         const run = new Run({ every: '1m', ...policy }, 0);
         run.keepsInterval = true;
@@ -249,10 +249,10 @@ describe('a change of the clock', () => {
     expect(run.through(1.5 * HOUR, 5 * HOUR).enqueued.map((ms) => ms / HOUR)).toEqual([2, 3, 5]);
   });
 
-  it('never gives a tick two calls, or a call before its time', () => {
+  it('never gives a tick two calls, or a call before its time', async () => {
     const policy = fc.constantFrom<Pick<Schedule, 'missed'>>({}, { missed: 'all' }, { missed: 'none' });
     const stints = fc.array(fc.tuple(fc.nat(60 * HOUR), fc.nat(3 * HOUR)), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(policy, stints, (missed, all) => {
         const run = new Run({ every: '20m', ...missed }, 0);
         for (const [fromMs, forMs] of all) {

@@ -1,5 +1,5 @@
 /** Every message fits the bus: lists are split before they are encoded, and what is read is bounded too. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { reportBounds } from '../../../src/data-plane/config.ts';
 import {
@@ -87,8 +87,8 @@ describe('statuses', () => {
     }
   });
 
-  it('keep their order and are never lost, whatever they are', () => {
-    fc.assert(
+  it('keep their order and are never lost, whatever they are', async () => {
+    await fc.assert(
       fc.property(fc.array(any.status, { maxLength: 20 }), (list) => {
         expect(splitStatuses(list).flat()).toEqual(list);
       }),

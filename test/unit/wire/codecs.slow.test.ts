@@ -3,7 +3,7 @@
  * is replicated they are refused), a newer sender's kinds are refused as such, and no bytes whatever throw
  * anything but a WireError.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { replicaId } from '../../../src/lib/ids.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../../src/wire/raft-codec.ts';
@@ -54,8 +54,8 @@ const REPLICATED: ReadonlySet<string> = new Set([
 ]);
 
 describe.each(CODECS)('$name', (codec) => {
-  it('comes back as it was', () => {
-    fc.assert(
+  it('comes back as it was', async () => {
+    await fc.assert(
       fc.property(codec.values, (value) => {
         expect(codec.decode(codec.encode(value))).toEqual(value);
       }),
@@ -63,8 +63,8 @@ describe.each(CODECS)('$name', (codec) => {
     );
   });
 
-  it('has one encoding: what was read is written again byte for byte', () => {
-    fc.assert(
+  it('has one encoding: what was read is written again byte for byte', async () => {
+    await fc.assert(
       fc.property(codec.values, (value) => {
         const bytes = codec.encode(value);
         expect(Buffer.from(codec.encode(codec.decode(bytes))).equals(bytes)).toBe(true);
@@ -75,8 +75,8 @@ describe.each(CODECS)('$name', (codec) => {
 
   const isReplicated = REPLICATED.has(codec.name);
   const becomesOfIt = isReplicated ? 'refused' : 'read without them';
-  it(`of a newer sender, with fields that are not known here, is ${becomesOfIt}`, () => {
-    fc.assert(
+  it(`of a newer sender, with fields that are not known here, is ${becomesOfIt}`, async () => {
+    await fc.assert(
       fc.property(codec.values, (value) => {
         // The no-op is empty.
         fc.pre(codec.encode(value).length > 0);
@@ -89,9 +89,9 @@ describe.each(CODECS)('$name', (codec) => {
     );
   });
 
-  it('cut anywhere or with any byte changed is read or refused, and nothing else happens', () => {
+  it('cut anywhere or with any byte changed is read or refused, and nothing else happens', async () => {
     const verdicts = new Set<string>();
-    for (const value of fc.sample(codec.values, { seed: 34, numRuns: 4 })) {
+    for (const value of await fc.sample(codec.values, { seed: 34, numRuns: 4 })) {
       const bytes = codec.encode(value);
       for (let at = 0; at < bytes.length; at++) {
         verdicts.add(verdict(codec, bytes.subarray(0, at)));
@@ -105,8 +105,8 @@ describe.each(CODECS)('$name', (codec) => {
     expect(verdicts).toContain('malformed');
   });
 
-  it('that is noise is read or refused', () => {
-    fc.assert(
+  it('that is noise is read or refused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         expect(['read', 'malformed', 'unknown-kind']).toContain(verdict(codec, bytes));
       }),
@@ -135,9 +135,9 @@ describe('a kind that is not known here', () => {
     expect(verdict(find(name), Uint8Array.of(0x7a, 0x02, 0x08, 0x01))).toBe('unknown-kind');
   });
 
-  it.each(['command', 'notice', 'raft message', 'endpoint batch'])('within a %s too', (name) => {
+  it.each(['command', 'notice', 'raft message', 'endpoint batch'])('within a %s too', async (name) => {
     const codec = find(name);
-    const withoutKind = fc.sample(codec.values, { seed: 36, numRuns: 20 }).map((value) => {
+    const withoutKind = (await fc.sample(codec.values, { seed: 36, numRuns: 20 })).map((value) => {
       const message = codec.schema.decode(codec.encode(value)) as Record<string, unknown>;
       if (Array.isArray(message['changes'])) message['changes'] = [{ change: undefined }];
       for (const oneof of ['command', 'notice', 'body']) delete message[oneof];

@@ -1,6 +1,6 @@
 /** One reader for all messages reads each as the library's own reader would, whatever it has read before. */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NumberReader } from '../../../src/wire/number-reader.ts';
 
@@ -38,9 +38,9 @@ const read = (reader: BinaryReader, { kind }: Field): unknown =>
   kind === 'uint64' ? Number(reader.uint64().toString()) : reader[kind]();
 
 describe('the reader of all messages', () => {
-  it('reads one after the other as a reader of its own for each would', () => {
+  it('reads one after the other as a reader of its own for each would', async () => {
     const reader = new NumberReader();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fields, { maxLength: 4 }), (messages) => {
         for (const message of messages) {
           const bytes = written(message);

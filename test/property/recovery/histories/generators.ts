@@ -1,5 +1,5 @@
 /** Random histories of the model cluster: every command, in the proportions that make trouble. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { STREAMS, type Concern, type Direction, type Weather } from '../network.ts';
 import type { ClusterSize } from '../test-cluster.ts';
 import type { Step } from './steps.ts';

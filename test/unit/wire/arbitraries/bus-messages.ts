@@ -1,7 +1,8 @@
 /**
  * Any value of every message between the leader, workers and data planes, within what the schema can hold.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { codeOf } from '../../../../src/core/model/function.ts';
 import type {
   Beacon,

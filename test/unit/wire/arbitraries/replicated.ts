@@ -1,5 +1,6 @@
 /** Any value of what replicas send each other and store, within what the schema can hold. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import type { FunctionSpecOfFormat1 } from '../../../../src/core/model/functions/format-1.ts';
 import {
   PLACEMENT_STRATEGIES,

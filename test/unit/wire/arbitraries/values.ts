@@ -1,5 +1,6 @@
 /** Arbitrary ids, numbers and specifications, as parts of messages, within what the schema can hold. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import type { Fence, Incarnation } from '../../../../src/core/model/fence.ts';
 import {
   EGRESS,
