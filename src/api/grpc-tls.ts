@@ -5,7 +5,7 @@
  * connect.
  */
 import { once } from 'node:events';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { ServerCredentials, type Server as Grpc } from '@grpc/grpc-js';
 import { BatonError } from '../lib/errors.ts';
@@ -72,7 +72,7 @@ function refuseCalls(socket: TLSSocket, problem: string): void {
     'grpc-message': encodeURI(Buffer.from(problem).toString()),
   };
   const refusing = createHttp2Server({ settings: { maxConcurrentStreams: 16 } });
-  refusing.on('stream', (stream) => {
+  refusing.on('stream', (stream: ServerHttp2Stream) => {
     const { session } = stream.on('error', () => undefined);
     if (!stream.closed && !stream.destroyed) stream.respond(headers, { endStream: true });
     // Closing makes the client connect again, and its next handshake may succeed.

@@ -33,7 +33,7 @@ function join(request: Request, followed: AbortSignal | null | undefined): Reque
  * @returns the constructor to use in place of Node's
  */
 export function keepRequests(Request: typeof globalThis.Request): typeof globalThis.Request {
-  const { clone } = Request.prototype;
+  const clone = Reflect.get(Request.prototype, 'clone');
   const cloneAndJoin = function (this: Request): Request {
     const copy = clone.call(this);
     const { signal } = this;

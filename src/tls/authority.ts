@@ -48,7 +48,7 @@ function dates({ fromMs, lifetimeMs }: Validity): { readonly notBefore: Date; re
 const pemOf = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;
 
 const privatePem = (key: webcrypto.CryptoKey): string =>
-  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString();
+  KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' });
 
 function signingKeyOf({ key }: Pick<Issued, 'key'>): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
@@ -163,7 +163,7 @@ export async function certify(
 /** A new key with its certificate. */
 export async function issue(authority: Issued, holder: Holder, fromMs: number = Date.now()): Promise<Issued> {
   const keys = await newKeys();
-  const publicKey = KeyObject.from(keys.publicKey).export({ type: 'spki', format: 'pem' }).toString();
+  const publicKey = KeyObject.from(keys.publicKey).export({ type: 'spki', format: 'pem' });
   const cert = await certify(authority, holder, publicKey, { fromMs, lifetimeMs: HOLDER_MS });
   return { cert, key: privatePem(keys.privateKey) };
 }

@@ -163,7 +163,7 @@ export function readBundle(certText: string, keyText: string, dates: 'valid' | '
       'issue it with the extended key usage serverAuth',
     );
   const chain = chainFrom(leaf, all).join('');
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
   try {
     createSecureContext({ cert: chain, key });
   } catch (error) {

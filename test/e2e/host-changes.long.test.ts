@@ -45,9 +45,7 @@ async function change(host: TestHost, action: string): Promise<HostProgress> {
 }
 
 const newKey = (): string =>
-  generateKeyPairSync('ec', { namedCurve: 'P-256' })
-    .publicKey.export({ type: 'spki', format: 'pem' })
-    .toString();
+  generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' });
 
 /** As a replica host that dies just before it starts its processes. */
 async function abandonJoin({ address }: TestHost): Promise<void> {

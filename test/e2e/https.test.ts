@@ -86,13 +86,10 @@ describe.runIf(hasPebble)('HTTPS', () => {
     const authority = await newAuthority('company');
     const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
     const holder = { id: 'apps', role: 'data-plane', hosts: ['*.apps.example.com'] } as const;
-    const spki = publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    const spki = publicKey.export({ type: 'spki', format: 'pem' });
     const cert = await certify(authority, holder, spki, { fromMs: Date.now(), lifetimeMs: 86_400_000 });
     const file = join(site.cluster.dir, 'combined.pem');
-    writeFileSync(
-      file,
-      `${privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()}${authority.cert}${cert}`,
-    );
+    writeFileSync(file, `${privateKey.export({ type: 'pkcs1', format: 'pem' })}${authority.cert}${cert}`);
 
     const { stdout } = await site.cluster.run('cert', 'set', '--cert', file);
     expect(stdout).toMatch(

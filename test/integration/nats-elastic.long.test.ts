@@ -210,7 +210,7 @@ it('renewals of one-minute certificates and a new authority cost no message and 
         type: 'spki',
         format: 'pem',
       });
-      const cert = await certify(signer, of, key.toString(), { fromMs: Date.now(), lifetimeMs: 60_000 });
+      const cert = await certify(signer, of, key, { fromMs: Date.now(), lifetimeMs: 60_000 });
       writeFileSync(files.ca, trusted.map((one) => one.cert).join(''));
       writeFileSync(files.cert, cert);
     }

@@ -104,5 +104,5 @@ export async function runShare(length: Length): Promise<void> {
     process.send?.(rowOf(await simulate(seed, drawOptions(seed, length)), beganMs));
   }
   process.off('disconnect', orphaned);
-  process.disconnect();
+  process.disconnect?.();
 }

@@ -3,6 +3,6 @@ import { Hono } from 'hono';
 
 const application: Hono = new Hono();
 application.post('/*', async (context) =>
-  context.json({ order: await context.req.json<unknown>(), type: context.req.header('content-type') }, 201),
+  context.json({ order: await context.req.json(), type: context.req.header('content-type') }, 201),
 );
 export default application;

@@ -89,7 +89,7 @@ function processKey(pem: string, path: string): ProcessKey {
     throw invalidField(path, 'not an ECDSA P-256 public key', 'send its SubjectPublicKeyInfo as PEM');
   // One key has several encodings, and each has another hash, so the key is encoded anew.
   const key = createPublicKey({ key: parsed.export({ format: 'jwk' }), format: 'jwk' });
-  return { pem: key.export({ type: 'spki', format: 'pem' }).toString(), hash: keyHashOf(key) };
+  return { pem: key.export({ type: 'spki', format: 'pem' }), hash: keyHashOf(key) };
 }
 
 /**

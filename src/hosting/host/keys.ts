@@ -28,7 +28,7 @@ export function ensureKeys(paths: HostPaths, { isReplica, account }: HostRecord)
     const { key } = filesIn(directory);
     if (textOf(key) !== undefined) continue;
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    writePrivate(key, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), account?.gid);
+    writePrivate(key, privateKey.export({ type: 'pkcs8', format: 'pem' }), account?.gid);
   }
 }
 
@@ -37,7 +37,7 @@ export function publicKeysOf(paths: HostPaths, { isReplica }: HostRecord): PerPr
   const keys = { nats: '', controlPlane: '', dataPlane: '', worker: '' };
   for (const unit of unitsOf(isReplica)) {
     const key = createPublicKey(readPem(filesIn(tlsDirectory(paths, unit)).key, 'tls.key'));
-    keys[FIELD_OF[unit]] = key.export({ type: 'spki', format: 'pem' }).toString();
+    keys[FIELD_OF[unit]] = key.export({ type: 'spki', format: 'pem' });
   }
   return keys;
 }

@@ -7,7 +7,7 @@
  * destroy the socket with the response unread. This socket first reads what has arrived.
  */
 import { readSync } from 'node:fs';
-import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { Socket, type SocketConstructorOpts } from 'node:net';
 import { assert } from '../../lib/assert.ts';
 import { hostAndPort, type HostPort } from '../../lib/host-port.ts';
 import type { SandboxAddress } from '../../core/model/sandbox.ts';
@@ -40,7 +40,7 @@ export class SandboxSocket extends Socket {
         return true;
       },
     };
-    const options: SocketConstructorOpts & ConnectOpts = { onread };
+    const options: SocketConstructorOpts = { onread };
     const isHanded = typeof target !== 'string';
     super(isHanded ? { fd: target.fd, ...options } : options);
     this.#isTcp = isHanded ? target.isTcp : target.startsWith('tcp:');

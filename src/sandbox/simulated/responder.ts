@@ -29,7 +29,7 @@ export class Responder {
   serve(socket: Socket): void {
     this.#sockets.add(socket);
     const requests = new RequestReader((request) => this.#answer(socket, request));
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       try {
         requests.push(bytes);
       } catch {

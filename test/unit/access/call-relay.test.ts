@@ -1,7 +1,7 @@
 /** The worker's relay without jails, in front of a server that stands for a load balancer. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { connect, createServer as createHttp2Server } from 'node:http2';
+import { connect, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/os/clock.ts';
@@ -40,7 +40,7 @@ it('the open gRPC streams of one connection do not hold up the calls of another'
   const { streamsPerConnection } = limits;
   const grpc = { 'content-type': 'application/grpc' };
   const server = createHttp2Server({ settings: { maxConcurrentStreams: streamsPerConnection } });
-  server.on('stream', (stream) => stream.on('error', () => undefined).respond(grpc));
+  server.on('stream', (stream: ServerHttp2Stream) => stream.on('error', () => undefined).respond(grpc));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const callerUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const relay = new CallRelay({ callerUrl, clock: systemClock, vouch: (name) => name });

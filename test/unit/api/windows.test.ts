@@ -41,7 +41,7 @@ it("an upload has a wide window, and the connection's window grows with the rate
 
 it("a response has a wide window, and the client's connection keeps a narrow one until data flows", async () => {
   let data = Buffer.alloc(0);
-  const server = createServer().on('stream', (stream) => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream) => {
     const message = ReadRunReply.encode({
       ...ReadRunReply.decode(new Uint8Array()),
       output: [{ stderr: false, data }],

@@ -15,7 +15,7 @@ it.each([
   [-100, expect.stringContaining('expired on'), false],
 ])('certificates that were signed %i days from now', async (days, problem, isRenewedAtOnce) => {
   const authority = await newAuthority('c');
-  const worker = createPublicKey(authority.key).export({ type: 'spki', format: 'pem' }).toString();
+  const worker = createPublicKey(authority.key).export({ type: 'spki', format: 'pem' });
   const issuer = {
     ...authority,
     crossCertificates: [],

@@ -22,6 +22,6 @@ export async function earlierAuthority(): Promise<Issued> {
   });
   return {
     cert: `${certificate.toString('pem')}\n`,
-    key: KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }),
   };
 }

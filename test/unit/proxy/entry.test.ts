@@ -2,7 +2,7 @@
  * A sandbox behind its worker's entry is what it is without, to a data plane. Tunnels are in tunnels.test.ts.
  */
 import { once } from 'node:events';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { SocketUpstream } from '../../../src/proxy/client/upstream.ts';
@@ -71,7 +71,7 @@ it('a data plane without a certificate reaches none', async () => {
 });
 
 it('HTTP/2 passes, and a sandbox that does not speak it is told apart', async () => {
-  const server = createHttp2Server().on('stream', (stream) =>
+  const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) =>
     stream.on('error', () => undefined).respond({}, { endStream: true }),
   );
   expect(await outcome(await behind('two', server), true)).toBe(200);

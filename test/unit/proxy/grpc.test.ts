@@ -1,7 +1,13 @@
 /** Callers of gRPC, a data plane, and functions that are gRPC servers, over real sockets. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { connect, constants, createServer as createHttp2Server, type IncomingHttpHeaders } from 'node:http2';
+import {
+  connect,
+  constants,
+  createServer as createHttp2Server,
+  type IncomingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { createServer as createSocketServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -197,7 +203,7 @@ describe.each(['without TLS', 'relayed', 'handed over'])('%s', (path) => {
     const server = createHttp2Server();
     const sockets: Socket[] = [];
     server.on('connection', (socket: Socket) => sockets.push(socket));
-    server.on('stream', (stream, headers) => {
+    server.on('stream', (stream: ServerHttp2Stream, headers) => {
       stream.on('error', () => undefined);
       if (headers[':path'] === '/test.Ant/Ask') return stream.close(constants.NGHTTP2_CANCEL);
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
@@ -241,7 +247,7 @@ it('calls go through the data plane that owns their function', async () => {
 
 it('interim answers and the trailers of a request are passed on', async () => {
   const server = createHttp2Server();
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.additionalHeaders({ ':status': 103, link: '</a.css>' });
     stream.once('trailers', (trailers) =>
       stream.respond({ 'x-heard': trailers['x-end'] }, { endStream: true }),
@@ -301,7 +307,7 @@ it.each([
 
 it('a large reply arrives whole if its sandbox behind TLS then closes the connection', async () => {
   const text = 'x'.repeat(500_000);
-  const server = createHttp2Server().on('stream', (stream) => {
+  const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     const prefix = Buffer.alloc(5);
     prefix.writeUInt32BE(text.length, 1);
     stream.resume().respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });

@@ -50,7 +50,7 @@ async function sandboxOf(
     sandbox.sessions.push(session);
     session.on('error', () => undefined);
   });
-  server.on('stream', (stream, { ':path': path = '' }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path = '' }) => {
     stream.on('error', () => undefined);
     sandbox.called.push(path);
     sandbox.streams.push(stream);

@@ -32,7 +32,7 @@ async function operatorsAuthority(): Promise<Issued> {
     keys,
     extensions: [new x509.BasicConstraintsExtension(true, undefined, true)],
   });
-  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
   return { cert: certificate.toString('pem'), key };
 }
 

@@ -66,7 +66,7 @@ export function readStaticHost(system: HostPaths, directory: string): StaticHost
   for (const unit of unitsOf(isReplica)) {
     const { pem, certificate } = readKeyPair(filesIn(tlsDirectory(paths, unit)), 'tls');
     certificates[unit] = certificate;
-    publicKeys[FIELD_OF[unit]] = createPublicKey(pem.key).export({ type: 'spki', format: 'pem' }).toString();
+    publicKeys[FIELD_OF[unit]] = createPublicKey(pem.key).export({ type: 'spki', format: 'pem' });
   }
   return { paths, isReplica, documents, config: configOf(paths, documents), publicKeys, certificates };
 }

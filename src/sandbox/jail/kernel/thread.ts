@@ -17,7 +17,7 @@ export class KeeperThread {
   /** @param onLost for an end that {@link close} did not ask for */
   constructor(onLost: (error: Error) => void) {
     this.#thread.on('message', (reply: Reply) => this.#pending.get(reply.id)?.(reply));
-    this.#thread.once('error', (cause) => {
+    this.#thread.once('error', (cause: Error) => {
       const error = (this.#end = `the thread that creates jails has failed: ${cause.message}`);
       for (const [id, settle] of this.#pending) settle({ id, error });
       onLost(new BatonError('io', error));

@@ -31,7 +31,7 @@ process.on('message', (message: ToPlayer) => {
   isWhole = isWhole.then((isSo) => {
     if (message.kind === 'history') return isSo && perform(message.history);
     process.off('disconnect', orphaned);
-    process.disconnect();
+    process.disconnect?.();
     return isSo;
   });
 });
