@@ -122,7 +122,9 @@ it('the variables for batches and for the limits of attributes apply', async () 
   await tracer.close();
   // One batch in flight, and a full queue.
   await expect.poll(() => collector.spans.length, { timeout: 20_000 }).toBe(3 + 3);
-  expect(collector.spans[0]).toMatchObject({ attributes: { 'url.path': '/sho' } });
+  expect(collector.spans[0]).toMatchObject({
+    attributes: [{ key: 'url.path', value: { stringValue: '/sho' } }],
+  });
 });
 
 it('spans keep the tracestate of their caller, and name the SDK', async () => {
