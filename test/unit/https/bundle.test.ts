@@ -21,9 +21,7 @@ const { cert, key } = await issue(root, holder);
 const expired = await issue(root, holder, Date.now() - 400 * DAY_MS);
 const nameless = await issue(root, { ...holder, hosts: [] });
 const exported = (type: 'sec1' | 'pkcs8', cipher?: string): string =>
-  createPrivateKey(key)
-    .export({ type, format: 'pem', ...(cipher && { cipher, passphrase: 'secret' }) })
-    .toString();
+  createPrivateKey(key).export({ type, format: 'pem', ...(cipher && { cipher, passphrase: 'secret' }) });
 
 describe('a bundle', () => {
   it.each([
