@@ -35,7 +35,6 @@ async function get(url: URL, signal: AbortSignal | undefined): Promise<Buffer> {
     const { statusCode, body } = await request(withoutLogin(url) + url.search, {
       dispatcher: agent.compose(interceptors.redirect({ maxRedirections: MAX_REDIRECTS })),
       headers: loginHeader(url),
-      highWaterMark: MAX_BYTES,
     });
     if (statusCode === 200) return Buffer.from(await body.arrayBuffer());
     await body.dump();

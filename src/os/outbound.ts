@@ -9,12 +9,12 @@ import { hasProxy, proxyOf } from './proxy-variables.ts';
 export interface OutboundLimits {
   readonly connectMs: number;
   readonly silenceMs: number;
-  /**
-   * Of a response. Give each request a `highWaterMark` of at least this: undici 7 fails an assertion if the
-   * server closes while a body is paused.
-   */
+  /** Of a response. */
   readonly maxBytes?: number;
 }
+
+/** undici offers HTTP/2 by default. The limits here and the callers' handling of errors assume HTTP/1.1. */
+const HTTP_1 = { allowH2: false } as const;
 
 /**
  * Destroy it after use.
@@ -31,6 +31,11 @@ export function outboundAgent(
   return new EnvHttpProxyAgent({
     httpProxy: isProxied('http:') ? proxyOf('HTTP_PROXY') : '',
     httpsProxy: isProxied('https:') ? proxyOf('HTTPS_PROXY') : '',
+    // By default undici tunnels only HTTPS. With tunnels for HTTP too, all errors of a proxy name it.
+    proxyTunnel: true,
+    ...HTTP_1,
+    proxyTls: HTTP_1,
+    requestTls: HTTP_1,
     clientFactory: (proxy, options) => new Tunnels(proxy, { headersTimeout: silenceMs, ...options }),
     connectTimeout: connectMs,
     headersTimeout: silenceMs,
@@ -39,10 +44,7 @@ export function outboundAgent(
   });
 }
 
-/**
- * Its errors name the proxy. With its own error for a closed connection, undici would also reconnect without
- * end.
- */
+/** Its errors name the proxy. */
 class Tunnels extends Pool {
   override async connect(options: Dispatcher.ConnectOptions): Promise<Dispatcher.ConnectData> {
     const failure = (cause: string): BatonError =>
