@@ -18,7 +18,6 @@ const HANDLER = `export default async (request) => {
   return Response.json({ node: process.versions.node, hasTextStream: 'textStream' in request });
 };`;
 const LAMBDA = `export const handler = async (event) => ({ statusCode: 200, body: process.versions.node + event.rawPath });`;
-const WORKER = `export default { fetch: () => new Response(process.versions.node) };`;
 
 const cluster = new TestCluster();
 const folder = new Folder();
@@ -67,13 +66,13 @@ describe.for(RELEASES)('with Node %s', { timeout: 180_000 }, (release) => {
     expect((await http(`${url}/path`)).body).toBe(`${release}/path`);
   });
 
-  it('a Worker responds, and its assets have ranges and conditional requests', async () => {
-    const url = await deploy('worker', release, {
-      'wrangler.json': JSON.stringify({ main: 'index.js', assets: { directory: 'public' } }),
-      'index.js': WORKER,
+  it('a handler’s assets have ranges and conditional requests', async () => {
+    const url = await deploy('assets', release, {
+      'baton.yaml': 'assets: { directory: public }',
+      'index.mjs': HANDLER,
       'public/a.txt': 'abcdef',
     });
-    expect((await http(`${url}/code`)).body).toBe(release);
+    expect(JSON.parse((await http(`${url}/code`)).body)).toMatchObject({ node: release });
     const part = await http(`${url}/a.txt`, { headers: { range: 'bytes=1-2' } });
     expect(part).toMatchObject({ status: 206, body: 'bc' });
     const headers = { 'if-none-match': String(part.headers['etag']) };

@@ -14,9 +14,7 @@ const APIS: readonly (readonly [string, RegExp, string])[] = [
   ['HTMLRewriter', /\bnew HTMLRewriter\b/, 'baton lacks it; import an HTML rewriter from npm'],
   ['WebSocketPair', /\bnew WebSocketPair\b/, 'baton lacks it; use ctx.upgradeWebSocket(request)'],
   ['EventSource', /\bnew EventSource\b/, 'baton lacks it; import it from the package eventsource'],
-  ['URLPattern', /\bnew URLPattern\b/, 'it needs Node 24, or the package urlpattern-polyfill'],
-  ['WebSocket', /\bnew WebSocket\b/, 'it needs Node 22, or the package ws'],
-  ['navigator', /(?<![.\w])navigator\.userAgent\b/, 'it needs Node 22, and its userAgent is Node’s'],
+  ['navigator', /(?<![.\w])navigator\.userAgent\b/, 'its userAgent is Node’s'],
   [
     'request.cf',
     /\b(?:request|req|raw)\.cf\b/,
