@@ -24,7 +24,9 @@ const IN_FLIGHT = 32;
 
 export async function fillDataPlanes(bench: Bench, count: number): Promise<Subject[]> {
   const directory = join(bench.directory, 'cluster');
-  bench.atEnd(async () => void (await down(directory)));
+  bench.atEnd(async () => {
+    await down(directory);
+  });
   const view = await up(directory, { ...topologyDefaults, replicas: 1, workers: 0 }, () => undefined);
   const client = new ApiClient({
     servers: view.replicas.map(({ grpc }) => grpc),

@@ -37,7 +37,9 @@ async function openCluster(bench: Bench, { name, program }: Release, tls: boolea
 async function openHost(bench: Bench, { name, program }: Release): Promise<Idle> {
   const address = `127.${randomInt(1, 255)}.${randomInt(256)}.1`;
   const host = new TestHost(join(bench.directory, name), address, { isolation: 'jail', program });
-  const close = async (): Promise<void> => void (await host.stop());
+  const close = async (): Promise<void> => {
+    await host.stop();
+  };
   bench.atEnd(close);
   await host.init('--data-planes', '1');
   const { pid = 0 } = host;

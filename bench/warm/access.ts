@@ -110,7 +110,9 @@ export async function upBefore(bench: Bench, checkout: string, name: string): Pr
       '--dir',
       join(bench.directory, `cluster-${name}`),
     ]);
-  bench.atEnd(async () => void (await baton('down').catch(() => undefined)));
+  bench.atEnd(async () => {
+    await baton('down').catch(() => undefined);
+  });
   const topology = ['--replicas', '1', '--data-planes', '1', '--workers', '1', '--isolation', 'none'];
   return JSON.parse((await baton('up', '--detach', '--json', ...topology)).stdout) as ClusterView;
 }

@@ -74,7 +74,9 @@ export async function measureDataPlanes(
 async function startHost(bench: Bench, dataPlanes: number): Promise<Site> {
   const address = `127.${randomInt(1, 255)}.${randomInt(256)}.${dataPlanes}`;
   const host = new TestHost(join(bench.directory, `host-${dataPlanes}`), address, {});
-  bench.atEnd(async () => void (await host.stop()));
+  bench.atEnd(async () => {
+    await host.stop();
+  });
   const { url } = await host.init('--data-planes', `${dataPlanes}`);
   const { artifact, digest, runtime, command } = await packageUpstream(host.dir, [SMALL_BYTES]);
   const client = rootClient(host.paths, memberRecord(host.paths));

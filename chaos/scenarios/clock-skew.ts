@@ -20,7 +20,9 @@ export const clockSkew: Scenario = siege({
   name: 'clock-skew',
   about: 'wall clocks that are hours off, and jump',
   // If libfaketime cannot be installed, only this scenario fails, not the whole campaign.
-  prepare: async (progress) => void (await faketime(progress)),
+  prepare: async (progress) => {
+    await faketime(progress);
+  },
   async strike(play, random, n) {
     const members = play.stage.members.filter(({ kind }) => kind !== 'nats');
     const id = members[(play.world.options.seed + n) % members.length]?.id ?? '';

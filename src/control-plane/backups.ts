@@ -101,7 +101,7 @@ export class Backups implements BackupBackend {
    */
   async #isIntact(digest: Digest): Promise<boolean> {
     try {
-      for await (const piece of this.#artifacts.read(digest)) void piece;
+      for await (const _ of this.#artifacts.read(digest)) continue;
       return true;
     } catch (error) {
       if (isBatonError(error, 'damaged') || isBatonError(error, 'not-found')) return false;

@@ -7,7 +7,6 @@ const F_SETFD = 2;
 /** As a shell writes it for `<(command)`. */
 const DESCRIPTOR_PATH = /\/(?:dev|proc\/self)\/fd\/(\d+)$/;
 
-type Execve = (file: string, argv: readonly string[], env: NodeJS.ProcessEnv) => never;
 type Fcntl = (fd: number, command: number, value: number) => number;
 
 /** Node has set FD_CLOEXEC on the descriptors that it inherited. */
@@ -38,6 +37,6 @@ function keepChannel(): void {
 export function replaceProcess(file: string, args: readonly string[]): never {
   if (process.channel !== undefined) keepChannel();
   keepOpen(args.flatMap((arg) => DESCRIPTOR_PATH.exec(arg)?.[1] ?? []).map(Number));
-  (process as { execve?: Execve }).execve?.(file, [file, ...args], process.env);
+  process.execve?.(file, [file, ...args], process.env);
   throw new BatonError('unsupported', `${process.platform} cannot replace a process`);
 }

@@ -161,7 +161,7 @@ describe('each role, trying what another may do', () => {
       'operate',
       (c) =>
         c.backup(async (pieces) => {
-          for await (const piece of pieces) void piece;
+          for await (const _ of pieces) continue;
         }),
     ],
     ['Restore', 'operate', (c) => c.restore(Buffer.from('x'))],
@@ -340,11 +340,11 @@ describe('a token', () => {
     );
     secrets.set('brief', created.token);
     const following = async (): Promise<void> => {
-      for await (const page of as('brief').followLogs(
+      for await (const _ of as('brief').followLogs(
         { ...LOGS, function: 'bank' },
         new AbortController().signal,
       ))
-        void page;
+        continue;
     };
     await expect(following()).rejects.toThrow('token brief expired on');
     expect((await cluster.run('get', 'functions', '--token', created.token)).stderr).toMatch(

@@ -73,7 +73,9 @@ afterAll(async () => {
 });
 
 describe('a backup of a running cluster', () => {
-  beforeAll(async () => void (await old.up()));
+  beforeAll(async () => {
+    await old.up();
+  });
 
   const download = async (replica = old.view.replicas[0]): Promise<Buffer> =>
     Buffer.from(
@@ -93,7 +95,9 @@ describe('a backup of a running cluster', () => {
   });
 
   it('holds the state of its beginning, whatever changes while it is read', async () => {
-    onTestFinished(async () => void (await old.json('restore', file)));
+    onTestFinished(async () => {
+      await old.json('restore', file);
+    });
     const before = await download();
     const read: Uint8Array[] = [];
     await from.backup(async (pieces) => {
@@ -104,7 +108,9 @@ describe('a backup of a running cluster', () => {
 });
 
 describe('a backup of a cluster that is gone', () => {
-  beforeAll(async () => void (await old.run('down')));
+  beforeAll(async () => {
+    await old.run('down');
+  });
   afterEach(async () => {
     // A client caches the commit index for its request ids, and a test may have erased the log.
     to.close();

@@ -130,7 +130,9 @@ interface Deployed {
 /** A new name, whose function is deleted after the test. */
 function nextName(): string {
   const name = `ids-${++deployments}`;
-  onTestFinished(async () => void (await cluster.baton('delete', name)));
+  onTestFinished(async () => {
+    await cluster.baton('delete', name);
+  });
   return name;
 }
 

@@ -161,7 +161,9 @@ describe.skipIf(chromiumPath === undefined)('the dashboard', { timeout: 120_000 
 
   it('shows a crash loop with its output as text, and the commands of the function', async () => {
     await deploy('mailer', { web: false, processes: { jobs: { command: `echo '${MARKUP}'; exit 9` } } });
-    onTestFinished(async () => void (await cluster.run('delete', 'mailer')));
+    onTestFinished(async () => {
+      await cluster.run('delete', 'mailer');
+    });
     await baton('--dir', cluster.dir, 'run', 'mailer', '--detach', '--', 'sleep', '600');
     await open('');
     await shows(page.getByRole('row', { name: /^mailer failing/ }), /Process jobs has exited \d+ times/);

@@ -90,7 +90,9 @@ describe('baton dev in a project', () => {
   });
 
   it('says how a process ended that was not told to', async () => {
-    onTestFinished(async () => void (await serves(hello, 'from .env, project')));
+    onTestFinished(async () => {
+      await serves(hello, 'from .env, project');
+    });
     for (const way of ['exit', 'kill']) await http(`${hello}/${way}`, { method: 'POST' });
     expect(await dev.line('hello: process exited unexpectedly: exit')).toMatch(/: exit 3(;|$)/);
     expect(await dev.line('hello: process exited unexpectedly: SIG')).toMatch(/: SIGKILL(;|$)/);

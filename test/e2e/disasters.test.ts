@@ -20,7 +20,9 @@ describe('a lost bus, power loss and a lost disk', () => {
     }
   });
   // Starts the processes that a test has stopped, and waits until all serve.
-  afterEach(async () => void (await cluster.up()));
+  afterEach(async () => {
+    await cluster.up();
+  });
   afterAll(() => cluster.close());
 
   const callAll = async (version: string, functions = names): Promise<void> => {

@@ -10,7 +10,9 @@ it(
   async ({ onTestFinished }) => {
     const owner = String(process.pid);
     process.env['INTERRUPTED_BY'] = owner;
-    onTestFinished(() => void delete process.env['INTERRUPTED_BY']);
+    onTestFinished(() => {
+      delete process.env['INTERRUPTED_BY'];
+    });
     const processes = (id = '') =>
       pidsWhere(
         (variable) => variable('INTERRUPTED_BY') === owner && !!variable('BATON_STOP_FILE')?.includes(id),

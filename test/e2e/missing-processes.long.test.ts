@@ -13,7 +13,9 @@ beforeAll(async () => {
     expect((await http(`${url}/function/alpha`)).status).toBe(200);
 });
 // Starts the processes that a test has stopped, and waits until all serve.
-afterEach(async () => void (await cluster.up()));
+afterEach(async () => {
+  await cluster.up();
+});
 afterAll(() => cluster.close());
 
 it('names a worker in the logs that did not return from a restart of everything', async () => {

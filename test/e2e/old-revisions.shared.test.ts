@@ -18,7 +18,9 @@ function deploy(script: string, ...flags: string[]): Promise<unknown> {
 }
 
 it('a site hides its earlier revision, and still serves that revision’s scripts', async () => {
-  onTestFinished(async () => void (await cluster.run('delete', 'gallery-site')));
+  onTestFinished(async () => {
+    await cluster.run('delete', 'gallery-site');
+  });
   const earlier = 'assets/index-BxKq3_aZ.js';
   await deploy(earlier);
   await deploy('assets/index-Dk7fQ2mW.js');
@@ -28,7 +30,9 @@ it('a site hides its earlier revision, and still serves that revision’s script
 });
 
 it('a revision without traffic is for baton invoke and test calls, until a tag or oldRevisions opens it', async () => {
-  onTestFinished(async () => void (await cluster.run('delete', 'unlisted')));
+  onTestFinished(async () => {
+    await cluster.run('delete', 'unlisted');
+  });
   const directory = project({ 'index.js': 'export default (request, env) => env.V;' });
   const deployWith = (...flags: string[]): ReturnType<typeof cluster.run> =>
     cluster.run('deploy', directory, '--name', 'unlisted', ...flags);

@@ -58,7 +58,10 @@ async function replaceReplica(index: number): Promise<{ readonly log: () => stri
   const closed = once(child, 'close');
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => (log += String(bytes)));
-  const stop = async (): Promise<void> => void (child.kill(), await closed);
+  const stop = async (): Promise<void> => {
+    child.kill();
+    await closed;
+  };
   onTestFinished(stop, WAIT_MS);
   return { log: () => log, stop };
 }

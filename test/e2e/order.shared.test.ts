@@ -134,7 +134,9 @@ const overtakenBy = (winner: string) => ({
   stderr: expect.stringContaining(`overtaken by ${winner}`),
 });
 
-beforeAll(async () => void (await once(gate.listen(0, '127.0.0.1'), 'listening')));
+beforeAll(async () => {
+  await once(gate.listen(0, '127.0.0.1'), 'listening');
+});
 
 afterAll(async () => {
   gate.close().closeAllConnections();

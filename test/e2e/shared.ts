@@ -14,8 +14,8 @@ const SIZE = ['--replicas', '1', '--workers', '1'];
 export function sharedCluster(): TestCluster {
   const cluster = new TestCluster(inject('sharedClusterDir'));
   // `up` on a running cluster only describes it, but refuses while another `up` is at work.
-  beforeAll(
-    async () => void (await whileLocked(join(cluster.dir, 'tests'), () => cluster.up(...SIZE), START_MS)),
-  );
+  beforeAll(async () => {
+    await whileLocked(join(cluster.dir, 'tests'), () => cluster.up(...SIZE), START_MS);
+  });
   return cluster;
 }

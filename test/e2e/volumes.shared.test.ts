@@ -218,8 +218,9 @@ it('the manual’s commands back up a database under writes, and restore it besi
   const loop =
     'while echo "insert into t values (1);"; do sleep 0.01; done | exec sqlite3 -cmd ".timeout 30000" "$0"';
   const writer = spawn('sh', ['-c', loop, database], { stdio: 'ignore', detached: true });
-  const stopWriter = (): void =>
-    void (writer.signalCode === null && process.kill(-Number(writer.pid), 'SIGKILL'));
+  const stopWriter = (): void => {
+    if (writer.signalCode === null) process.kill(-Number(writer.pid), 'SIGKILL');
+  };
   onTestFinished(stopWriter);
   await expect.poll(() => rows(database)).toBeGreaterThan(10_000);
   await follow(backUp);

@@ -128,7 +128,9 @@ it('a client without beacons moves to the server that has them', async () => {
   const worker = await client('worker-w1', 0, 1, 4);
   const leader = await client('replica-r1', 4);
   let received = 0;
-  worker.link.subscribe(beacons, () => void received++);
+  worker.link.subscribe(beacons, () => {
+    received++;
+  });
   await until('a beacon', () => {
     leader.link.connection?.publish('baton.c.beacon.r1');
     return received > 0;

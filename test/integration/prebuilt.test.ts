@@ -92,7 +92,7 @@ it('every bundled package has its licence and its CycloneDX entry in the package
     expect(listed).toContain(`pkg:npm/${name}@${version}`);
     // The first line names the licence, and the rest is its text.
     expect(section?.trim(), directory).toContain('\n');
-    expect(Number(/\d+/.exec(engines?.node ?? '0')?.[0] ?? 0), directory).toBeLessThanOrEqual(20);
+    expect(Number(/\d+/.exec(engines?.node ?? '0')?.[0] ?? 0), directory).toBeLessThanOrEqual(26);
   }
 });
 

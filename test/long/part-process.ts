@@ -25,7 +25,9 @@ export async function runNpm(args: readonly string[], interrupted: AbortSignal):
     detached: true,
   });
   // As with Ctrl-C, the whole process group gets the signal.
-  const interrupt = (): void => void (child.pid !== undefined && send(-child.pid, 'SIGINT'));
+  const interrupt = (): void => {
+    if (child.pid !== undefined) send(-child.pid, 'SIGINT');
+  };
   interrupted.addEventListener('abort', interrupt);
   await once(child, 'exit');
   interrupted.removeEventListener('abort', interrupt);

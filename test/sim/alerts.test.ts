@@ -244,7 +244,10 @@ it('a brief status with allProblems names a failing function', async () => {
 it('the heartbeat stops while the leader cannot read the status', async () => {
   const cluster = new CallCluster(7);
   let beats = 0;
-  cluster.world.callWebhook = () => Promise.resolve(void beats++);
+  cluster.world.callWebhook = () => {
+    beats++;
+    return Promise.resolve(undefined);
+  };
   await cluster.run(async () => {
     await add(cluster, 'watchdog', { heartbeatMs: 2_000 });
     await cluster.until('a heartbeat', () => beats > 0);

@@ -37,11 +37,14 @@ export class MessageOracle {
       case 'snapshot':
         return this.#note(term, body.index, body.lastTerm, []);
       case 'vote-reply':
-        return void (body.granted && !body.pre && this.#onVote(replica, to, term));
+        if (body.granted && !body.pre) this.#onVote(replica, to, term);
+        return;
       case 'append-reply':
-        return void (body.ok && this.#onAcknowledged(replica, body.index, term));
+        if (body.ok) this.#onAcknowledged(replica, body.index, term);
+        return;
       case 'snapshot-reply':
-        return void (body.installed && this.#onAcknowledged(replica, body.index, term));
+        if (body.installed) this.#onAcknowledged(replica, body.index, term);
+        return;
       default:
     }
   }

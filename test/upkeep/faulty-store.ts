@@ -35,7 +35,10 @@ export class FaultyStore {
     if (Object.keys(headers).some((name) => /checksum|trailer/.test(name)))
       return refuse(501, 'NotImplemented');
     if (this.fault === 'is full' && method === 'PUT') return refuse(507, 'StorageFull');
-    if (this.fault === 'hangs' && url.includes('partNumber=2')) return void this.hungRequests++;
+    if (this.fault === 'hangs' && url.includes('partNumber=2')) {
+      this.hungRequests++;
+      return;
+    }
     const forwarded = request(this.#target + url, { method, headers }, (reply) => {
       if (this.fault === 'damages' && url.includes('GetObject'))
         reply.once('data', (piece: Buffer) => piece.writeUInt8(piece.readUInt8(20) ^ 1, 20));

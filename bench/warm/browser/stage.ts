@@ -121,7 +121,9 @@ export class Stage {
 
   #install({ address, prefix }: Host, program: string): TestHost {
     const host = new TestHost(this.#path(address), address, { prefix, program, isolation: 'jail' });
-    this.#bench.atEnd(async () => void (await host.stop()));
+    this.#bench.atEnd(async () => {
+      await host.stop();
+    });
     return host;
   }
 

@@ -99,7 +99,7 @@ export function artifactHttp(
       timeouts: { ...FOR_LAST_REPLICA, headMs: timeoutMs },
       question: { source },
     };
-    for await (const part of send(base, `${digest}/${action}`, errand)) void part;
+    for await (const _ of send(base, `${digest}/${action}`, errand)) continue;
   }
 
   return {

@@ -311,7 +311,7 @@ export class Artifacts {
 
   /** Reads a copy that could not be read before. It counts as stored again once a read succeeds. */
   async #readAgain(digest: Digest): Promise<void> {
-    for await (const piece of this.#ports.store.read(digest)) void piece;
+    for await (const _ of this.#ports.store.read(digest)) continue;
   }
 
   /**

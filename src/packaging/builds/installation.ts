@@ -81,7 +81,9 @@ interface InstallationRecord {
 /** Brings the work copy's sources and packages up to date, for a deployment (build.ts). */
 export async function install(work: Installation): Promise<void> {
   const { entry, copy, steps, installed } = work;
-  const notify = (line: string): void => void (steps.install.length > 0 && copy.notify(line));
+  const notify = (line: string): void => {
+    if (steps.install.length > 0) copy.notify(line);
+  };
   recover(work);
   if (!takeRenewal(entry.path, 'downloads') && entry.state.installed === installed) {
     const obstacle = await reuse(work);

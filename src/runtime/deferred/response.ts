@@ -127,7 +127,7 @@ function withText(parts: Parts, text: string, type: string): ResponseState {
 /** Versions of Node differ in their handling of shared, resizable and detached buffers. */
 function isPlainBytes(body: unknown): body is Uint8Array {
   if (!types.isUint8Array(body) || body.length === 0) return false;
-  return types.isArrayBuffer(body.buffer) && Reflect.get(body.buffer, 'resizable') !== true;
+  return types.isArrayBuffer(body.buffer) && !body.buffer.resizable;
 }
 
 function stateFrom(body: unknown, init: unknown): ResponseState {

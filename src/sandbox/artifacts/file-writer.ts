@@ -48,7 +48,9 @@ export class FileWriter {
   }
 
   addDirectory(path: string, mode: number | undefined): void {
-    this.#add(path, async () => void (await this.#directory(path, mode)));
+    this.#add(path, async () => {
+      await this.#directory(path, mode);
+    });
   }
 
   /** Its content may span several batches. */

@@ -59,6 +59,6 @@ export class PartDownload {
 
   /** Reads the rest: only the checksum distinguishes a damaged copy from an invalid archive. */
   async finish(): Promise<void> {
-    for await (const chunk of this.#chunks) void chunk;
+    for await (const _ of this.#chunks) continue;
   }
 }

@@ -93,7 +93,9 @@ export class JailCloneSite implements CloneSite {
       return (await Promise.all(folders.map(removeFolder))).every(Boolean);
     };
     return {
-      add: async (pid) => void (await Promise.all(folders.map((folder) => moveToCgroup(pid, folder)))),
+      add: async (pid) => {
+        await Promise.all(folders.map((folder) => moveToCgroup(pid, folder)));
+      },
       usedMiB: () => cgroups.usedMiB(name),
       mappedMiB: () => cgroups.mappedMiB(name),
       rereadMiB: () => cgroups.rereadMiB(name),

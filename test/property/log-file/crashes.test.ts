@@ -127,7 +127,8 @@ class Machine {
         this.disk.drive.failsNextSync = true;
         return;
       case 'wait':
-        return void (await this.run(s.ms));
+        await this.run(s.ms);
+        return;
       case 'crash':
         await this.run(s.afterMs);
         return this.crash();

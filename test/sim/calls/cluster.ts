@@ -150,8 +150,9 @@ export class CallCluster {
     const plane = via ?? planes[this.#requests++ % planes.length];
     const all = Object.entries({ ...headers, ...(plan && { 'x-plan': JSON.stringify(plan) }) });
     const source = body && {
-      start: (sink: { write(chunk: Uint8Array): boolean; end(): void }) =>
-        void (sink.write(body) && sink.end()),
+      start: (sink: { write(chunk: Uint8Array): boolean; end(): void }) => {
+        if (sink.write(body)) sink.end();
+      },
       resume: () => undefined,
       cancel: () => undefined,
     };

@@ -12,7 +12,9 @@ class Waiting extends CallCluster {
 
   constructor() {
     super(1, { dataPlanes: 3 });
-    this.store.onWrite = ({ key }) => void (isEndKey(key) && this.#onEnd());
+    this.store.onWrite = ({ key }) => {
+      if (isEndKey(key)) this.#onEnd();
+    };
   }
 
   play(script: () => Promise<void>): Promise<void> {
@@ -78,8 +80,9 @@ it.each(Object.entries(ENDS))('the end of %s reaches its caller within four roun
 it('a wait for a short call of another data plane reads the store twice', async () => {
   const cluster = new Waiting();
   const reads: string[] = [];
-  cluster.store.onRead = (filter, process) =>
-    void (process === cluster.waiter?.process && reads.push(filter));
+  cluster.store.onRead = (filter, process) => {
+    if (process === cluster.waiter?.process) reads.push(filter);
+  };
   const readsOfWait = async (): Promise<number> => {
     const id = await cluster.submit('job', { plan: [{ takesMs: 40 }], via: cluster.world.planes[0] });
     await cluster.wait(id);

@@ -68,10 +68,8 @@ it.for([
     'node_modules/.bin/vitest': '',
     'node-version.js': readFileSync(join(packageRoot(), 'src/bin/node-version.ts'), 'utf8'),
   });
-  const expected =
-    verdict === 'accepted'
-      ? { status: 0, stderr: '' }
-      : { status: 1, stderr: expect.stringMatching(/^baton: .*install Node 26 or later.*\n$/) };
+  const refused = { status: 1, stderr: expect.stringMatching(/^baton: .*install Node 26 or later.*\n$/) };
+  const expected = verdict === 'accepted' ? { status: 0, stderr: '' } : refused;
   expect(run(SCRIPT, node)).toMatchObject(expected);
   expect(run('node-version.js', node)).toMatchObject(expected);
 });

@@ -213,7 +213,9 @@ describe('a fleet that a leader is slow to hear', () => {
 describe('WL6: workers that are overdue while others arrive', () => {
   const arriving = (size: number): Fleet => {
     const fleet = new Fleet(size);
-    return fleet.run(1_000, undefined, () => void fleet.heard++);
+    return fleet.run(1_000, undefined, () => {
+      fleet.heard++;
+    });
   };
 
   it('are probed if they are few', () => {

@@ -38,7 +38,9 @@ async function planes(concurrency: number, keys: RecordOptions = { balancing: 'c
   const known = [{ name: 'ant', sandbox, others, ...keys, concurrency }];
   const { plane: first } = await liveParts(known);
   const { plane: second } = await liveParts(known, { peer: `127.0.0.1:${first.peerPort}` });
-  onTestFinished(async () => void (await Promise.all([second.stop(), first.stop()])));
+  onTestFinished(async () => {
+    await Promise.all([second.stop(), first.stop()]);
+  });
   return [first.callerPort, second.callerPort];
 }
 

@@ -25,7 +25,9 @@ async function busyServer() {
   const gate = new SharedArrayBuffer(4);
   const server = new Worker(BUSY_SERVER, { eval: true, workerData: gate });
   const [port] = (await once(server, 'message')) as [number];
-  onTestFinished(async () => void (await server.terminate()));
+  onTestFinished(async () => {
+    await server.terminate();
+  });
   const fill = async (count: number) => {
     const others = Array.from({ length: count }, () =>
       connect(port, '127.0.0.1').on('error', () => undefined),

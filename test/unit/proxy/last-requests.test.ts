@@ -291,7 +291,9 @@ it('does not take an answer that waits for its turn for one that nobody reads', 
   caller.socket.write(GET + GET);
   await eventually('both', LONG_MS, () => waiting.length === 2);
   const large = {
-    start: (sink: ByteSink) => void (sink.write(Buffer.alloc(MEBIBYTE)) || (rest = () => sink.end())),
+    start: (sink: ByteSink) => {
+      if (!sink.write(Buffer.alloc(MEBIBYTE))) rest = () => sink.end();
+    },
   };
   let rest = (): void => undefined;
   waiting[1]?.respond(200, [], { ...large, resume: () => rest(), cancel() {} });

@@ -224,7 +224,9 @@ it('ends the requests on a connection that stays silent, although a new one work
 it('sends about 100 probes a second to a large fleet that it cannot reach', async () => {
   const { watch, pass } = await watched('peer', false);
   let probes = 0;
-  watch.upstream.probe = () => void probes++;
+  watch.upstream.probe = () => {
+    probes++;
+  };
   const worker = (n: number): ConnectionCheck => ({ kind: 'worker', id: `w${n}`, address: `tls:${HOST}:1` });
   watch.onBeacon({ ...EMPTY_BEACON, checks: { rows: Array.from({ length: 1_000 }, (_, n) => worker(n)) } });
   pass(4_000);

@@ -19,7 +19,9 @@ it('a directory whose creation a power failure interrupts is not a loss of durab
     };
     const [process, store] = start();
     let syncs = seed % 12;
-    disk.drive.onSync = () => void (syncs-- === 0 && process.kill());
+    disk.drive.onSync = () => {
+      if (syncs-- === 0) process.kill();
+    };
     void store.open().then(() => store.create(IDENTITY));
     await scheduler.runUntil(1_000);
     process.kill();

@@ -21,6 +21,7 @@ type Ranges = Readonly<Record<string, string>>;
 export interface Manifest {
   readonly name?: string;
   readonly version?: string;
+  readonly engines?: { readonly node?: string };
   readonly files?: readonly string[];
   readonly dependencies?: Ranges;
   readonly optionalDependencies?: Ranges;
