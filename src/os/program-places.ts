@@ -17,25 +17,34 @@ export function programPlaces(path: string): readonly string[] {
     .split(delimiter)
     .filter(isAbsolute)
     .map((folder) => resolve(folder));
-  const own = [...folders, ...folders.flatMap(linkedPythons)].filter((folder) => !isOfSystem(folder));
-  return [...SYSTEM, ...own.flatMap(programsAt)];
+  const own = folders.filter((folder) => !isOfSystem(folder));
+  const pythons = folders.flatMap(linkedPythons).filter((prefix) => !isOfSystem(prefix));
+  return [
+    ...SYSTEM,
+    ...own.flatMap(programsAt),
+    ...pythons.flatMap((prefix) => [join(prefix, 'bin'), join(prefix, 'lib')]),
+  ];
 }
 
 /**
  * A worker reports each Python on its PATH, so jails must be able to run it, also if it is a link into an
  * installation elsewhere. uv makes such links, and pyenv accepts them as versions.
- * @returns the `bin` of those installations
+ * @returns the roots of those installations
  */
 function linkedPythons(folder: string): readonly string[] {
   const programs = namesIn(folder).filter((name) => PYTHON.test(name));
   const versions = join(dirname(folder), 'versions');
   const managed = basename(folder) === 'shims' ? namesIn(versions) : [];
   return [
-    ...programs.flatMap((name) => targetsOf(join(folder, name))),
-    ...managed.flatMap((name) => targetsOf(join(versions, name))).map((home) => join(home, 'bin/python3')),
-  ]
-    .filter((program) => basename(dirname(program)) === 'bin' && existsSync(program))
-    .map((program) => dirname(program));
+    ...programs.flatMap((name) => targetsOf(join(folder, name))).map((program) => resolve(program, '../..')),
+    ...managed.flatMap((name) => targetsOf(join(versions, name))),
+  ].filter(hasStandardLibrary);
+}
+
+/** A virtual environment or a person's `bin` has none, and may hold private files. */
+function hasStandardLibrary(prefix: string): boolean {
+  const libraries = join(prefix, 'lib');
+  return namesIn(libraries).some((name) => PYTHON.test(name) && existsSync(join(libraries, name, 'os.py')));
 }
 
 /** Each step of a chain of links. One that is broken or circular has none. */

@@ -8,7 +8,7 @@ let folder: Folder;
 
 beforeEach(() => {
   folder = new Folder();
-  folder.write({ 'python/bin/python3': '', 'python/lib/os.py': '', 'python/notes': '' });
+  folder.write({ 'python/bin/python3': '', 'python/lib/python3.15/os.py': '', 'python/share/notes': '' });
 });
 afterEach(() => folder.remove());
 
@@ -25,14 +25,14 @@ it('a jail has the programs and libraries of a Python that is linked from the PA
   link('own/bin/python3.15', 'alternatives/python');
   link('alternatives/python', 'python/bin/python3');
   expect(isShown('python/bin/python3', 'own/bin')).toBe(true);
-  expect(isShown('python/lib/os.py', 'own/bin')).toBe(true);
-  expect(isShown('python/notes', 'own/bin')).toBe(false);
+  expect(isShown('python/lib/python3.15/os.py', 'own/bin')).toBe(true);
+  expect(isShown('python/share/notes', 'own/bin')).toBe(false);
   expect(isShown('alternatives/other', 'own/bin')).toBe(false);
 });
 
 it('a jail has a version of pyenv that is a link', () => {
   link('pyenv/versions/3.15', 'python');
-  expect(isShown('python/lib/os.py', 'pyenv/shims')).toBe(true);
+  expect(isShown('python/lib/python3.15/os.py', 'pyenv/shims')).toBe(true);
 });
 
 it('other links show nothing: of another program, to a file outside an installation, or in a circle', () => {
@@ -40,6 +40,13 @@ it('other links show nothing: of another program, to a file outside an installat
   link('own/bin/tool', 'python/bin/python3');
   link('own/bin/python3', 'home/python3');
   link('own/bin/python3.9', 'own/bin/python3.9');
-  expect(isShown('python/lib/os.py', 'own/bin')).toBe(false);
+  expect(isShown('python/lib/python3.15/os.py', 'own/bin')).toBe(false);
   expect(isShown('home/secret', 'own/bin')).toBe(false);
+});
+
+it('a link to a virtual environment does not show its packages', () => {
+  folder.write({ 'venv/lib/python3.15/site-packages/private.py': '' });
+  link('venv/bin/python3', 'python/bin/python3');
+  link('own/bin/python3', 'venv/bin/python3');
+  expect(isShown('venv/lib/python3.15/site-packages/private.py', 'own/bin')).toBe(false);
 });
