@@ -324,7 +324,7 @@ export class SocketFront implements HttpFront {
    * of the first.
    */
   async close(graceMs: number): Promise<void> {
-    const limit = setTimeout(() => this.#breakOff(), graceMs);
+    const limit = setTimeout(() => this.#breakOff(), Math.max(0, graceMs));
     await (this.#closed ??= this.#close(performance.now() + graceMs / 2));
     clearTimeout(limit);
   }

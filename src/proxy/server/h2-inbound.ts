@@ -241,9 +241,10 @@ export class H2Inbound implements InboundRequest, ByteSink {
 
   fail(): void {
     this.#isOver = true;
-    // A source may fail as it starts. The caller still gets the status and the call id.
+    // A source may fail as it starts. The reset waits a turn, so that it does not discard the status and the
+    // call id.
     this.#sendHead(false);
-    this.abort();
+    setImmediate(() => this.abort());
   }
 
   /**

@@ -155,6 +155,15 @@ it.for([
   }
 });
 
+it('a body that fails as it starts is reset after its head', async () => {
+  const failing = { start: (sink: ByteSink) => sink.fail(new Error('broken')), resume() {}, cancel() {} };
+  const session = open(`http://127.0.0.1:${await listen((request) => request.respond(200, [], failing))}`);
+  for (let round = 0; round < 3; round++) {
+    const { headers, code } = await ask(session, { ':authority': 'a' });
+    expect([headers[':status'], code]).toEqual([200, constants.NGHTTP2_INTERNAL_ERROR]);
+  }
+});
+
 it('a request that HTTP/1.1 could not say is refused, and the connection goes on', async () => {
   const session = open(`http://127.0.0.1:${await listen(echo)}`);
   const refused = await ask(session, { ':authority': 'a', ':method': 'DIG' });
