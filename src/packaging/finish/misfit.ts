@@ -40,9 +40,11 @@ export interface Misfit {
  */
 export function misfitOf(path: string, binary: Binary, surroundings: Surroundings): Misfit | undefined {
   const { workers } = surroundings;
-  const reason =
-    otherPlatform(binary, workers) ?? otherLibc(binary, workers) ?? otherNode(path, binary, surroundings);
-  return reason === undefined ? otherPython(path, workers) : { reason, hint: REBUILD };
+  const ofSystem = otherPlatform(binary, workers) ?? otherLibc(binary, workers);
+  if (ofSystem !== undefined) return { reason: ofSystem, hint: REBUILD };
+  const reason = otherNode(path, binary, surroundings);
+  if (reason === undefined) return otherPython(path, workers);
+  return { reason, hint: `run npm rebuild with that Node, ${REBUILD}` };
 }
 
 /**
