@@ -4,7 +4,8 @@
  *
  * Callers and sandboxes may be hostile, so anything that could be read in two ways is an error. Lines must
  * end in CRLF, and folded lines, a space before the colon and control characters are rejected (RFC 9112,
- * sections 2.2 and 5).
+ * sections 2.2 and 5). Only the empty line after a response's headers may lack its CR, as section 2.2 allows:
+ * gunicorn ends the heads of its own errors so on Python 3.14 and later.
  */
 import { limits } from '../../lib/limits.ts';
 
@@ -178,6 +179,7 @@ export class HeadParser {
         return true;
       case NAME_START:
         if (byte === CR) this.#state = LAST_LF;
+        else if (byte === LF && this.#first === LINE) this.#state = DONE;
         else {
           if (byte === SPACE || byte === TAB) throw new ProtocolError('a header line is folded');
           if (byte === COLON) throw new ProtocolError('a header without a name');

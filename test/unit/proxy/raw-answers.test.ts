@@ -18,6 +18,7 @@ const CASES: readonly (readonly [title: string, answer: string, caller: string])
   ['a body until the end', `${OK}connection: close\r\n\r\nabc`, '200 abc'],
   ['no reason', 'HTTP/1.1 200\r\ncontent-length: 0\r\n\r\n', '200'],
   ['HTTP/1.0', 'HTTP/1.0 200 OK\r\n\r\nabc', '200 abc'],
+  ['an empty line without a carriage return after the headers', `${OK}content-length: 3\r\n\nabc`, '200 abc'],
   [
     'news before the answer',
     `HTTP/1.1 103 Early Hints\r\nlink: a\r\n\r\n${OK}content-length: 1\r\n\r\na`,
