@@ -56,6 +56,16 @@ it('no file of the package has the path of the checkout', () => {
 const directoriesIn = (bundle: string): string[] =>
   read(`dist/processes/${bundle}`).match(/(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+/gm) ?? [];
 
+/** An installation has no node_modules, so such a package would fail only there. */
+it('no bundled package loads another through createRequire, except pino for the transports that baton lacks', () => {
+  const hiding = readdirSync(join(ROOT, 'dist/processes'))
+    .filter((file) => file.endsWith('.cjs'))
+    .flatMap((file) => read(`dist/processes/${file}`).split(/^\/\/ (?=node_modules\/|dist\/)/m))
+    .filter((module) => module.startsWith('node_modules/') && module.includes('createRequire'))
+    .map((module) => module.slice(0, module.indexOf('\n')));
+  expect(new Set(hiding)).toEqual(new Set(['node_modules/pino/lib/transport.js']));
+});
+
 it('the adapter that enters artifacts has the notices of its packages', () => {
   const adapter = read('dist/processes/formats.cjs');
   const sections = adapter.split(/^\/\/ ## /m);
@@ -70,7 +80,7 @@ it('the adapter that enters artifacts has the notices of its packages', () => {
   }
 });
 
-it('every bundled package has its licence and its CycloneDX entry in the package, and none requires a Node above 20', () => {
+it('every bundled package has its licence and its CycloneDX entry in the package, and none requires a Node above 26', () => {
   const licenses = read('dist/processes/licenses.md');
   const bundled = readdirSync(join(ROOT, 'dist/processes'))
     .filter((name) => name.endsWith('.cjs'))
