@@ -4,9 +4,9 @@
  * stay the same: as stored, deployed again, and deployed under a new name. The two intended differences are
  * the stand-ins of package managers, and the project file that an artifact no longer has.
  */
-import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFile, execFileSync } from 'node:child_process';
+import { readFileSync, realpathSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { batonProgram, packageRoot } from '../../src/hosting/package-root.ts';
@@ -29,6 +29,10 @@ const VARIES = /^(?:PORT|BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|URL|WORKE
 /** Without jails, paths contain the function's artifact, or the place where baton is installed. */
 const INSTALLED = /[\da-f]{64}[.\da-f]*|[^:]*\/dist\/processes/g;
 const STAND_INS = /[^:]*\/package-managers:/;
+
+// Both releases must run the same Python. In the jails of 0.11, a shim of pyenv skips a version that is a link.
+const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
+process.env['PATH'] = [dirname(realpathSync(python.trim())), process.env['PATH']].join(delimiter);
 
 type Facts = Readonly<Record<string, string>>;
 
