@@ -52,9 +52,11 @@ it('no file of the package has the path of the checkout', () => {
   expect(OWN.flatMap(filesIn).filter((file) => hasPath(readFileSync(file)))).toEqual([]);
 });
 
-/** esbuild writes the path of each module in a comment. */
+/** esbuild writes the path of each module in a comment. In a compact bundle, most remain as names of methods. */
 const directoriesIn = (bundle: string): string[] =>
-  read(`dist/processes/${bundle}`).match(/(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+/gm) ?? [];
+  read(`dist/processes/${bundle}`).match(
+    /(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+|(?<=")node_modules\/(@[^/"]+\/)?[^/"]+(?=\/(?![^"]*node_modules)[^"]+"\()/gm,
+  ) ?? [];
 
 /** An installation has no node_modules, so such a package would fail only there. */
 it('no bundled package loads another through createRequire, except pino for the transports that baton lacks', () => {
@@ -86,6 +88,7 @@ it('every bundled package has its licence and its CycloneDX entry in the package
     .filter((name) => name.endsWith('.cjs'))
     .flatMap(directoriesIn);
   expect(bundled).toContain('node_modules/@opentelemetry/exporter-trace-otlp-grpc');
+  expect(bundled).toContain('node_modules/@aws-sdk/client-s3');
   // The default builds of tar and tldts hide these.
   expect(bundled).toEqual(expect.arrayContaining(['node_modules/minizlib', 'node_modules/tldts-core']));
   const { components } = JSON.parse(read('dist/processes/baton.cdx.json')) as {
