@@ -54,9 +54,11 @@ it('no file of the package has the path of the checkout', () => {
 
 /** esbuild writes the path of each module in a comment. In a compact bundle, most remain as names of methods. */
 const directoriesIn = (bundle: string): string[] =>
-  read(`dist/processes/${bundle}`).match(
-    /(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+|(?<=")node_modules\/(@[^/"]+\/)?[^/"]+(?=\/(?![^"]*node_modules)[^"]+"\()/gm,
-  ) ?? [];
+  read(`dist/processes/${bundle}`)
+    .replaceAll('\\\n', '')
+    .match(
+      /(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+|(?<=")node_modules\/(@[^/"]+\/)?[^/"]+(?=\/(?![^"]*node_modules)[^"]+"\()/gm,
+    ) ?? [];
 
 /** An installation has no node_modules, so such a package would fail only there. */
 it('no bundled package loads another through createRequire, except pino for the transports that baton lacks', () => {
