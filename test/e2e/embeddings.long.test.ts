@@ -59,15 +59,15 @@ async function startPlain(): Promise<string> {
   // A project has several entries in the cache, and one of them has the work copy.
   const copyIn = (entry = ''): string => folder.at(`cache/${entry}/copy/embeddings`);
   const cwd = copyIn(readdirSync(folder.at('cache')).find((entry) => existsSync(copyIn(entry))));
-  const [version] = readdirSync(join(cwd, '.venv/lib'));
+  const [python = ''] = readdirSync(join(cwd, '.venv/lib'));
   const env = {
     ...process.env,
     ORT_DISABLE_TELEMETRY: '1',
-    PYTHONPATH: `.venv/lib/${version}/site-packages`,
+    PYTHONPATH: `.venv/lib/${python}/site-packages`,
   };
   const { from: port } = await freeRange(1);
   const words = ['-m', 'uvicorn', 'main:app', '--port', `${port}`, '--timeout-keep-alive', '600'];
-  spawn('python3', words, { cwd, env, stdio: 'ignore', signal: plainProgram.signal }).on(
+  spawn(python, words, { cwd, env, stdio: 'ignore', signal: plainProgram.signal }).on(
     'error',
     () => undefined,
   );
