@@ -30,7 +30,7 @@ const VARIES = /^(?:PORT|BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|URL|WORKE
 const INSTALLED = /[\da-f]{64}[.\da-f]*|[^:]*\/dist\/processes/g;
 const STAND_INS = /[^:]*\/package-managers:/;
 
-// Both releases must run the same Python. In the jails of 0.11, a shim of pyenv skips a version that is a link.
+// Both releases must run the same Python. In the jails of 0.11, pyenv skips a version that is a link.
 const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
 process.env['PATH'] = [dirname(realpathSync(python.trim())), process.env['PATH']].join(delimiter);
 

@@ -52,7 +52,7 @@ it('no file of the package has the path of the checkout', () => {
   expect(OWN.flatMap(filesIn).filter((file) => hasPath(readFileSync(file)))).toEqual([]);
 });
 
-/** esbuild writes the path of each module in a comment. In a compact bundle, most remain as names of methods. */
+/** esbuild writes the path of each module in a comment. A compact bundle keeps most as names of methods. */
 const directoriesIn = (bundle: string): string[] =>
   read(`dist/processes/${bundle}`)
     .replaceAll('\\\n', '')
