@@ -10,6 +10,8 @@ const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', 
 const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
 const PROGRAMS = /^(?:bin|sbin|shims)$/;
 const PYTHON = /^python3(?:\.\d+)?$/;
+/** A build of conda reads its time zones from its own `share`. */
+const OF_PYTHON = ['bin', 'lib', 'share/zoneinfo'];
 
 /** @param path a value of PATH */
 export function programPlaces(path: string): readonly string[] {
@@ -22,7 +24,7 @@ export function programPlaces(path: string): readonly string[] {
   return [
     ...SYSTEM,
     ...own.flatMap(programsAt),
-    ...pythons.flatMap((prefix) => [join(prefix, 'bin'), join(prefix, 'lib')]),
+    ...pythons.flatMap((prefix) => OF_PYTHON.map((name) => join(prefix, name))),
   ];
 }
 
