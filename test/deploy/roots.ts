@@ -37,8 +37,8 @@ export async function runOnline({ path }: Root, commands: string): Promise<void>
 }
 
 /**
- * Stands in for an image such as `node:26-bookworm-slim`: Debian, Node and npm in /usr/local, and the user
- * `node`.
+ * Stands in for an image such as `node:26-bookworm-slim`: Debian, Node and npm in /usr/local, the library
+ * that Node needs, and the user `node`.
  */
 export async function nodeImage(name: string): Promise<Layers> {
   const [, major, suite] = /^node:(\d+)-([a-z]+)-slim$/.exec(name) ?? [];
@@ -48,14 +48,15 @@ export async function nodeImage(name: string): Promise<Layers> {
     return `${FOLDER}/debian`;
   });
   const node = await cached(name, async () => {
-    const { path, layers } = await rootOn([debian]);
+    const root = await rootOn([debian]);
+    await runOnline(root, 'apt-get update -qq; apt-get install -qq libatomic1');
     // npm's package `node` installs this one.
-    await sh(`cd ${path}
+    await sh(`cd ${root.path}
       npm install --global --ignore-scripts --prefix usr/local node-linux-${process.arch}@${major} npm@11
       chroot . useradd --create-home --uid 1000 node
       printf '#!/bin/sh\\nexit 101\\n' >usr/sbin/policy-rc.d; chmod +x usr/sbin/policy-rc.d
       echo force-unsafe-io >etc/dpkg/dpkg.cfg.d/quick`);
-    return layers[0] ?? '';
+    return root.layers[0] ?? '';
   });
   return [node, debian];
 }
