@@ -10,7 +10,6 @@ import { Machine, type Mount } from './machine.ts';
 import { cached, extended, nodeImage, rootOn, type Layers } from './roots.ts';
 import { CACHE, eventually, FOLDER, lock, sh, words } from './steps.ts';
 
-const NODE = 'node:26-bookworm-slim';
 const PATH = 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const ENGINES = `apt-get update
 apt-get install -y --no-install-recommends docker.io containerd containernetworking-plugins etcd-server \
@@ -19,7 +18,8 @@ apt-get install -y --no-install-recommends docker.io containerd containernetwork
 const NO_NETWORK = ['--bridge=none', '--iptables=false', '--ip-forward=false', '--ip-masq=false'];
 
 /** Debian with Node 26, Docker, containerd and etcd. */
-export const engineLayers = async (): Promise<Layers> => extended(await nodeImage(NODE), ENGINES);
+export const engineLayers = async (): Promise<Layers> =>
+  extended(await nodeImage('node:26-bookworm-slim'), ENGINES);
 
 interface DockerOptions {
   /** From `plugIn`. */
@@ -65,13 +65,14 @@ export async function batonImage(from: { checkout: string } | { commit: string }
     find $(sed -n 's/^!//p' .dockerignore) -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum`);
   const name = `baton:${await sh(`node -p "require('${context}/package.json').version"`)}`;
   const nats = await sh(`grep -o 'nats:[^ ]*' ${context}/deploy/Containerfile`);
+  const node = await sh(`grep -m 1 -o 'node:[^ ]*' ${context}/deploy/Containerfile`);
   const mounts = [
     { source: context, target: '/context' },
     { source: await natsImage(nats), target: '/nats.tar' },
   ];
   return saved(name, hash, mounts, async (builder) => {
     await builder.sh('docker load --input /nats.tar');
-    if ((await builder.sh(`docker images --quiet ${NODE}`)) === '') await importNode(builder);
+    if ((await builder.sh(`docker images --quiet ${node}`)) === '') await importNode(builder, node);
     await builder.sh(`cd /context; docker build --network host --file deploy/Containerfile --tag ${name} .`);
   });
 }
@@ -98,15 +99,15 @@ export function busyboxImage(name: string, instruction: string, nats?: string): 
 /**
  * With this machine's way to the npm registry, in npm's own file: a variable would reach baton's processes.
  */
-async function importNode(builder: Machine): Promise<void> {
-  const { path } = await rootOn(await nodeImage(NODE));
+async function importNode(builder: Machine, name: string): Promise<void> {
+  const { path } = await rootOn(await nodeImage(name));
   const authorities = process.env['NODE_EXTRA_CA_CERTS'];
   await sh(`cd ${path}
     rm -rf var/cache/apt/archives/*.deb var/lib/apt/lists/* usr/share/{doc,info,locale,man}/*
     printf 'audit=false\\nregistry=%s\\n' "$(npm config get registry)" >root/.npmrc
     ${authorities === undefined ? '' : `cp ${words(authorities)} root/authorities; echo cafile=/root/authorities >>root/.npmrc`}
     tar -cf ${FOLDER}/builder/node.tar .`);
-  await builder.sh(`docker import --change ${words(PATH)} /shared/node.tar ${NODE}; rm /shared/node.tar`);
+  await builder.sh(`docker import --change ${words(PATH)} /shared/node.tar ${name}; rm /shared/node.tar`);
 }
 
 /** The builder keeps its layers in the cache, so runs that share a cache take turns. */
