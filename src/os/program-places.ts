@@ -10,8 +10,8 @@ const SYSTEM = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', 
 const BESIDE_PROGRAMS = ['lib', 'lib64', 'libexec', 'share', 'versions', 'version', 'plugins'];
 const PROGRAMS = /^(?:bin|sbin|shims)$/;
 const PYTHON = /^python3(?:\.\d+)?$/;
-/** A build of conda reads its time zones from its own `share`. */
-const OF_PYTHON = ['bin', 'lib', 'share/zoneinfo'];
+/** A build of conda has its own time zones and certificate authorities. The rest of `ssl` may hold keys. */
+const OF_PYTHON = ['bin', 'lib', 'share/zoneinfo', 'ssl/cert.pem', 'ssl/certs'];
 
 /** @param path a value of PATH */
 export function programPlaces(path: string): readonly string[] {

@@ -18,7 +18,7 @@ function link(path: string, target: string): void {
 }
 
 function isShown(path: string, onPath: string): boolean {
-  return programPlaces(folder.at(onPath)).some((place) => folder.at(path).startsWith(`${place}/`));
+  return programPlaces(folder.at(onPath)).some((place) => `${folder.at(path)}/`.startsWith(`${place}/`));
 }
 
 it('a jail has the programs and libraries of a Python that is linked from the PATH, and nothing else of it', () => {
@@ -28,6 +28,13 @@ it('a jail has the programs and libraries of a Python that is linked from the PA
   expect(isShown('python/lib/python3.15/os.py', 'own/bin')).toBe(true);
   expect(isShown('python/share/notes', 'own/bin')).toBe(false);
   expect(isShown('alternatives/other', 'own/bin')).toBe(false);
+});
+
+it('a jail has the certificate authorities of a linked Python, but no keys beside them', () => {
+  link('own/bin/python3', 'python/bin/python3');
+  expect(isShown('python/ssl/cert.pem', 'own/bin')).toBe(true);
+  expect(isShown('python/ssl/certs/1a2b3c4d.0', 'own/bin')).toBe(true);
+  expect(isShown('python/ssl/private/server.key', 'own/bin')).toBe(false);
 });
 
 it('a jail has a version of pyenv that is a link', () => {
