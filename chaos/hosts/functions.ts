@@ -98,6 +98,8 @@ export class Functions {
     await this.confineTo([victim, other]);
     const pair = await this.#place('pair', { min: 2, placement: 'round-robin' }, [victim, other], other);
     await this.confineTo(this.#stage.testbed.hosts);
+    // The queue may still be electing its leader after the last repair, and a schedule begins only with it.
+    await this.#stage.until(`${called} gets ticks`, () => this.#stage.sink.hasReportsOf(called));
     return { pair, only, limited, limitedKeys, called, job };
   }
 

@@ -30,6 +30,10 @@ export class Sink {
     await once(server.listen(PORT, SWITCH_ADDRESS), 'listening');
   }
 
+  hasReportsOf(name: string): boolean {
+    return this.#reports.keys().some((path) => path.startsWith(`/${name}/`));
+  }
+
   /** In the order of arrival. */
   of(name: string, subject: string): readonly Report[] {
     return this.#reports.get(`/${name}/${subject}`) ?? [];
