@@ -148,7 +148,8 @@ interface VitestReport {
     readonly name: string;
     readonly message: string;
     readonly assertionResults: readonly {
-      readonly fullName: string;
+      readonly ancestorTitles: readonly string[];
+      readonly title: string;
       readonly status: string;
       readonly failureMessages: readonly string[];
     }[];
@@ -195,11 +196,13 @@ async function runVitest(
   const { testResults } = JSON.parse(readFileSync(report, 'utf8')) as VitestReport;
   for (const { name, assertionResults } of testResults) {
     const broken = assertionResults.find(({ status }) => status === 'failed');
-    if (broken !== undefined)
-      return {
-        ...failed(`${what}: ${broken.fullName}`, firstLine(broken.failureMessages.join('\n'))),
-        test: { file: relative(realpathSync(workspace), name), name: broken.fullName },
-      };
+    if (broken === undefined) continue;
+    // As --testNamePattern sees it. The report's own full name has only spaces between the titles.
+    const fullName = [...broken.ancestorTitles, broken.title].join(' > ');
+    return {
+      ...failed(`${what}: ${fullName}`, firstLine(broken.failureMessages.join('\n'))),
+      test: { file: relative(realpathSync(workspace), name), name: fullName },
+    };
   }
   return { kind: 'invalid', why: firstLine(testResults.map(({ message }) => message).join('\n')) };
 }

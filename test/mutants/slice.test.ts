@@ -26,6 +26,8 @@ it.each([
   ['votes-without-ids', 'golden'],
   ['log-not-synced', 'sim'],
   ['port-used-again-at-once', 'tests'],
+  // Its test is inside a `describe`, and must be found again by its name.
+  ['never-at-zero', 'tests'],
 ] as const)('catches %s by %s', LIMIT, async (id, check) => {
   const row = await hunt(asked(id, check), baseline);
   expect(row).toMatchObject({ id, caught: true, by: expect.stringMatching(`^${check}:`) as unknown });
