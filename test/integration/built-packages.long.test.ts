@@ -109,6 +109,8 @@ it.for<[string, Files]>([
 it('uWSGI, which embeds Python, finds the packages and $VIRTUAL_ENV', async () => {
   folder.write(
     within('embedded', {
+      // uWSGI links with libpython, which conda-forge's Python 3.15 lacks.
+      '.python-version': '3.14',
       'requirements.txt': 'uwsgi\nsix',
       Procfile: 'web: uwsgi web.ini',
       'web.ini': '[uwsgi]\nvirtualenv=$(VIRTUAL_ENV)\npyrun=probe.py',
