@@ -19,7 +19,7 @@ function plant(files: Record<string, string>): string {
   for (const name of ['tsconfig.json', 'package.json', 'node_modules'])
     symlinkSync(join(root, name), join(tree, name));
   try {
-    const depcruise = join(root, 'node_modules/dependency-cruiser/bin/dependency-cruise.mjs');
+    const depcruise = join(root, 'node_modules/.bin/depcruise');
     return execFileSync(
       process.execPath,
       [depcruise, '--config', join(root, '.dependency-cruiser.cjs'), 'src'],
