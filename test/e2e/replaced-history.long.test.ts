@@ -5,6 +5,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Obstacle } from '../../src/lib/waiting.ts';
 import { baton, http, TestCluster, until, VERSIONED } from './harness.ts';
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'];
@@ -18,7 +19,10 @@ const path = (...parts: string[]): string => join(cluster.dir, ...parts);
 const config = (): string[] => ['--config', path('r1', 'config.json')];
 
 async function deploy(name: string, version = 1): Promise<void> {
-  const { digest: artifact, entry } = await cluster.upload(VERSIONED);
+  // A replica listens before it has read its log.
+  const { digest: artifact, entry } = await until('an upload', () =>
+    cluster.upload(VERSIONED).catch((error: unknown) => new Obstacle(String(error))),
+  );
   const document = { artifact, entry, min: 1, env: { VERSION: `${name} ${version}` } };
   // The leader may be stepping down to skip a term.
   await until(`a deployment of ${name}`, async () => (await cluster.put(name, document)).status === 200);
