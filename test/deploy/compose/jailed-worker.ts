@@ -27,7 +27,7 @@ interface ImageConfig {
   readonly Env: readonly string[];
 }
 
-/** The container of w1 must be stopped. */
+/** The container of w1 must be stopped. Its file is changed as the header of compose.jails.yaml says. */
 export async function startJailedWorker(operator: Shell): Promise<Machine> {
   const merged = 'docker compose -f deploy/compose.yaml -f deploy/compose.jails.yaml config --format json';
   const service = JSON.parse(await operator(`${merged} | jq .services.w1`)) as Service;
@@ -36,7 +36,8 @@ export async function startJailedWorker(operator: Shell): Promise<Machine> {
   const image = JSON.parse(await operator(inspect)) as ImageConfig;
   await operator(`docker compose run --detach --name holder --use-aliases --no-deps --entrypoint sleep w1 1d
     mkdir /shared/root; docker export holder | tar -x -C /shared/root
-    docker exec holder cat /etc/resolv.conf >/shared/resolv.conf; cp -a .baton/compose /shared/files`);
+    docker exec holder cat /etc/resolv.conf >/shared/resolv.conf; cp -a .baton/compose /shared/files
+    jq '.isolation = "jail"' .baton/compose/w1.json >/shared/w1.json`);
   const shared = (name: string, target: string): Mount => ({ source: join(SHARED, name), target });
   return new Machine({
     root: (await rootOn([join(SHARED, 'root')])).path,
@@ -46,7 +47,7 @@ export async function startJailedWorker(operator: Shell): Promise<Machine> {
     network: `/proc/${await sh("pgrep --full --exact 'sleep 1d'")}/ns/net`,
     mounts: [
       shared('resolv.conf', '/etc/resolv.conf'),
-      shared('files/w1.json', '/etc/baton/worker.json'),
+      shared('w1.json', '/etc/baton/worker.json'),
       shared('files/tls/w1', '/etc/baton/tls/worker'),
       { source: mkdtempSync(join(FOLDER, 'volume-')), target: '/var/lib/baton', isWritable: true },
     ],
