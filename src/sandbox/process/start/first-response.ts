@@ -59,6 +59,14 @@ export interface ListeningProgram {
 }
 
 /**
+ * A process in the program's network. crun and runc write the pid of a jail's first process only after they
+ * have started it, so it may listen before then. They run in the jail's network themselves.
+ */
+export function innerPidOf({ place, lifecycle }: ListeningProgram): number | undefined {
+  return place?.innerPid ?? lifecycle.pid;
+}
+
+/**
  * `lost`: refused, or dropped unread. `queued`: not accepted before the timeout. `tls`: rejected for lack of
  * TLS.
  */
@@ -88,7 +96,7 @@ export async function untilResponding(
   { spec, trial = false, onQueued }: StartRequest,
   clock: Clock,
 ): Promise<void> {
-  const { lifecycle, place } = program;
+  const { lifecycle } = program;
   const timeout = program.timeout ?? { beganMs: clock.now(), limitMs: 0 };
   const load = new LoadLimit(timeout.limitMs, trial && spec.startTimeoutMs !== undefined);
   const endMs = (): number => timeout.beganMs + load.limitMs;
@@ -97,7 +105,7 @@ export async function untilResponding(
     if (nowMs > timeout.beganMs + (spec.startTimeoutMs ?? 0) && nowMs < endMs() - UNREPORTED_MS) onQueued?.();
   };
   const timers = [
-    setInterval(() => load.observe(place?.innerPid ?? lifecycle.pid), INSPECT_EVERY_MS),
+    setInterval(() => load.observe(innerPidOf(program)), INSPECT_EVERY_MS),
     setInterval(report, REPORT_EVERY_MS),
   ];
   const wait = { program, clock, endMs, silenceMs: trial ? TRIAL_SILENCE_MS : 0, ...target };
@@ -141,7 +149,7 @@ function repeatCheck(wait: Wait): Promise<Outcome> {
 }
 
 async function check({ program, host, port, line, clock, endMs, silenceMs }: Wait): Promise<Outcome> {
-  const { lifecycle, place } = program;
+  const { lifecycle } = program;
   const socket = createConnection({ host: host.replace(/^\[|\]$/g, ''), port });
   const reaction = reactionOf(socket, clock);
   const field = line === USUAL_CHECK ? 'Expect: baton-check' : 'Content-Length: 0';
@@ -153,7 +161,7 @@ async function check({ program, host, port, line, clock, endMs, silenceMs }: Wai
     for (;;) {
       const outcome = await within(clock, INSPECT_EVERY_MS, reaction);
       if (outcome !== undefined) return outcome === 'lost' && readMs !== undefined ? 'closed' : outcome;
-      const proc = `/proc/${place?.innerPid ?? lifecycle.pid}`;
+      const proc = `/proc/${innerPidOf(program)}`;
       const connection = await connectionFrom(proc, socket.localPort ?? 0, port);
       const isOver = lifecycle.isEnding || clock.now() >= endMs();
       // Without /proc, a program that ignores the check shows itself by closing its side in turn.

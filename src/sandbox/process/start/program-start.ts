@@ -3,7 +3,13 @@ import type { SandboxSpec } from '../../../core/model/function.ts';
 import { until } from '../../../lib/waiting.ts';
 import type { StartRequest } from '../../../ports/sandbox-driver.ts';
 import type { Clock } from '../../../ports/system.ts';
-import { PLAIN_CHECK, untilResponding, USUAL_CHECK, type ListeningProgram } from './first-response.ts';
+import {
+  innerPidOf,
+  PLAIN_CHECK,
+  untilResponding,
+  USUAL_CHECK,
+  type ListeningProgram,
+} from './first-response.ts';
 import { listenersOf, type Listener } from '../inspection/listeners.ts';
 import type { ListenerHosts, Place } from '../place.ts';
 import type { CheckHistory } from './check-history.ts';
@@ -79,7 +85,7 @@ export async function untilReady(
   const upstream = watchdogUpstream(request);
   if (upstream !== undefined) {
     sandbox.upstreamPort = upstream;
-    await until(clock, () => lifecycle.isEnding || !isPortClosed(sandbox.place?.innerPid, upstream), POLLING);
+    await until(clock, () => lifecycle.isEnding || !isPortClosed(innerPidOf(sandbox), upstream), POLLING);
     sandbox.upstreamPort = undefined;
   }
   if (ready === undefined) {
