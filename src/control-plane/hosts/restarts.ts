@@ -64,7 +64,7 @@ export async function prepareRestart(
   await beginRestart(term, asking);
   const worker = workerOf(asking);
   const isDrained = !isForced && term.table.get(asking.number)?.restart?.cordon !== undefined;
-  const wait = isDrained && !leader.hasOnlyPinned(worker) ? drainWait(leader.drainOf(worker)) : undefined;
+  const wait = isDrained ? drainWait(leader.drainOf(worker, true)) : undefined;
   if (wait?.action === 'drain') await succeeds(parts.cordons.set(worker, { on: true, drain: true }));
   if (wait !== undefined) return wait.waitsFor;
   const { replica, replicas, self } = parts;

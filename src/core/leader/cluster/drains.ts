@@ -73,16 +73,21 @@ function sandboxes(count: number): string {
   return count === 1 ? '1 sandbox' : `${count} sandboxes`;
 }
 
-/** Returns the progress of the worker's drain, or undefined if there is no such worker. */
-export function drainOf(s: LeaderState, worker: WorkerId): DrainRow | undefined {
+/**
+ * Returns the progress of the worker's drain, or undefined if there is no such worker.
+ * @param isForRestart leaves out the sandboxes that their volumes pin to the worker, because a restart of
+ *   the host does not wait for those
+ */
+export function drainOf(s: LeaderState, worker: WorkerId, isForRestart = false): DrainRow | undefined {
   const node = s.cluster.workers.get(worker);
   const phase = phaseOf(s, node);
   if (phase === undefined) return undefined;
   if (node === undefined || phase !== 'draining')
     return { worker, phase, left: node?.placed.size ?? 0, moving: 0, finishing: 0, waiting: [] };
+  const left = [...node.placed.values()].filter((placed) => !isForRestart || !isPinned(s, placed));
   const leaving = new Map<RevisionNode, number>();
   let finishing = 0;
-  for (const placed of node.placed.values()) {
+  for (const placed of left) {
     const fn = placed.kind === 'server' ? s.revisions.get(placed.revision) : undefined;
     if (placed.state === 'withdrawing' || placed.state === 'draining') finishing++;
     else if (fn !== undefined) leaving.set(fn, (leaving.get(fn) ?? 0) + 1);
@@ -94,11 +99,11 @@ export function drainOf(s: LeaderState, worker: WorkerId): DrainRow | undefined 
     const line = lineOf(s, fn);
     if (line !== undefined && waiting.length < limits.drainReasons) waiting.push(line);
   }
-  waiting.push(...new Set([...node.placed.values()].flatMap((placed) => lineOfTask(s, placed) ?? [])));
+  waiting.push(...new Set(left.flatMap((placed) => lineOfTask(s, placed) ?? [])));
   return {
     worker,
-    phase,
-    left: node.placed.size,
+    phase: left.length === 0 && node.view.hasInventory ? 'drained' : phase,
+    left: left.length,
     moving,
     finishing,
     waiting: waiting.slice(0, limits.drainReasons),
@@ -118,18 +123,11 @@ export function isStuck(s: LeaderState, placed: Sandbox): boolean {
   return !awaitsTurn && obstacleOf(s, node) !== undefined && startingElsewhere(node) === 0;
 }
 
-/**
- * True if every sandbox that is left needs volumes that no other worker can mount. A restart of the host then
- * need not wait for the drain.
- */
-export function hasOnlyPinned(s: LeaderState, worker: WorkerId): boolean {
-  const node = s.cluster.workers.get(worker);
-  if (node === undefined || phaseOf(s, node) !== 'draining' || !node.view.hasInventory) return false;
-  return [...node.placed.values()].every((placed) => {
-    const named = specOf(s, placed);
-    const request = named && fitRequestOf(named);
-    return request?.volumes !== undefined && !s.cluster.roster.some((other) => other.couldTake(request));
-  });
+/** True if the sandbox needs volumes that no other worker can mount. */
+function isPinned(s: LeaderState, placed: Sandbox): boolean {
+  const named = specOf(s, placed);
+  const request = named && fitRequestOf(named);
+  return request?.volumes !== undefined && !s.cluster.roster.some((other) => other.couldTake(request));
 }
 
 /**
