@@ -65,6 +65,24 @@ describe('a worker that is drained', () => {
     ]);
   });
 
+  it('makes a restart wait only for the sandboxes that no volume pins to it', () => {
+    const { stage, w2 } = busy(1);
+    const offer = { name: 'uploads', path: '/mnt', allowed: ['shop'], id: 'original', fault: '' };
+    stage.volumes.set('w1', [{ ...offer, freeBytes: 2 ** 30, totalBytes: 2 ** 31 }]);
+    stage.run(5_000);
+    stage.put('shop', 1, { sandbox: { volumes: ['uploads:media'] } });
+    stage.run(500);
+    stage.drain('w1');
+    stage.run(1_000);
+    const forRestart = (): DrainRow | undefined => stage.leader.drainOf(workerId('w1'), true);
+    expect(drainOf(stage)).toMatchObject({ left: 2, waiting: [expect.stringContaining('volume uploads')] });
+    expect(forRestart()).toMatchObject({ phase: 'draining', left: 1, waiting: [] });
+    stage.catchUp(w2);
+    stage.run(100);
+    expect(drainOf(stage)).toMatchObject({ phase: 'draining', left: 1 });
+    expect(forRestart()).toMatchObject({ phase: 'drained', left: 0 });
+  });
+
   it('is not drained while a request runs there', () => {
     const { stage, w2 } = busy(1);
     const [row] = stage.leader.sandboxes();

@@ -13,6 +13,7 @@ import type { FunctionRecord, FunctionSpec } from '../../../src/core/model/funct
 import type { ProcessInfo } from '../../../src/core/model/messages/process-info.ts';
 import type { QuotaLimits } from '../../../src/core/model/cluster/quota.ts';
 import type { Label } from '../../../src/core/model/functions/resources.ts';
+import type { VolumeOffer } from '../../../src/core/model/functions/volume.ts';
 import type { FunctionCommand, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import type { Endpoint } from '../../../src/core/model/sandbox.ts';
 import type { FunctionSettings } from '../../../src/core/model/functions/settings.ts';
@@ -88,6 +89,8 @@ export class Stage {
   times: readonly RevisionTimes[] = [];
   /** By id; processes without one report no info. */
   readonly conditions: Map<string, Condition> = new Map();
+  /** The volumes that workers offer, by id. */
+  readonly volumes: Map<string, readonly VolumeOffer[]> = new Map();
   /** The ids of processes that report `leaving`. */
   readonly leaving: Set<string> = new Set();
   /** The settings version of the data plane. Undefined: it enforces no new setting. */
@@ -449,6 +452,8 @@ export class Stage {
 
   #infoOf(id: string): { info?: ProcessInfo } {
     if (this.leaving.has(id)) return { info: { version: '', leaving: true } };
+    const rows = this.volumes.get(id);
+    if (rows !== undefined) return { info: { version: '', volumes: { rows } } };
     const condition = this.conditions.get(id);
     return condition === undefined ? {} : { info: { version: '', condition } };
   }
