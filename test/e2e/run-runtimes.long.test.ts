@@ -42,6 +42,18 @@ describe.runIf(canIsolate).each(runtimes)('a run under %s', (ociRuntime) => {
 
   it('has a terminal, with resizing and Ctrl-C', () => assertTerminal(run));
 
+  // gVisor chooses a descriptor at random, and takes stderr in one of eight runs.
+  if (ociRuntime === 'runsc')
+    it('has its terminal every time', { timeout: 300_000 }, async () => {
+      for (let i = 0; i < 30; i++) {
+        const session = await atTerminal(
+          [...run, '--', 'perl', '-e', 'exit !(-t STDIN && -t STDOUT && -t STDERR)'],
+          [],
+        );
+        expect(session.code, session.output).toBe(0);
+      }
+    });
+
   it('gives a program that is no shell its SIGWINCH and SIGINT', async () => {
     const script = `for (const name of ['SIGWINCH', 'SIGINT']) process.on(name, () => console.log('got', name));
       process.on('SIGINT', () => process.exit(4)); process.stdin.resume(); console.log('waiting');`;

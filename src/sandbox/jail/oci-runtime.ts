@@ -48,6 +48,14 @@ export class OciRuntime {
     if (this.inheritsCgroup) await keeper.run(`mount -o bind,ro ${file} ${file} || true`);
   }
 
+  /**
+   * The descriptors as which it gets a terminal. Its stderr stays a pipe for its own errors, except that
+   * gVisor takes one of the three at random, and uses it for all (pkg/sentry/fdimport/fdimport.go).
+   */
+  get terminalDescriptors(): readonly number[] {
+    return this.isGvisor ? [0, 1, 2] : [0, 1];
+  }
+
   /** For a bundle. */
   get annotations(): Readonly<Record<string, string>> {
     return this.#annotations ?? {};

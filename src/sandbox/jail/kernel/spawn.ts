@@ -32,8 +32,8 @@ export interface SpawnPlan {
    * inside.
    */
   readonly input: string;
-  /** Instead of `input`: a pipe from the worker, or the descriptor of a terminal, which is its stdout too. */
-  readonly attached?: 'pipe' | number | undefined;
+  /** Instead of `input`: a pipe from the worker, or a terminal's descriptor with the numbers that it gets. */
+  readonly attached?: 'pipe' | { readonly terminal: number; readonly as: readonly number[] } | undefined;
   /** The descriptor as which it gets a socket to the worker; undefined: it gets none. */
   readonly channel: 0 | 3 | undefined;
 }
@@ -84,7 +84,8 @@ export function spawnRuntime(plan: SpawnPlan): Spawned {
     const pid = inside('mnt', plan.mounts, () => {
       writeFileSync(plan.input, '');
       if (!theirs.has(0)) theirs.set(0, openSync(plan.input, 'r'));
-      const all = typeof attached === 'number' ? new Map(theirs).set(0, attached).set(1, attached) : theirs;
+      const all = new Map(theirs);
+      if (typeof attached === 'object') for (const as of attached.as) all.set(as, attached.terminal);
       const start = (): number => spawnInCgroup(plan, all);
       return plan.network === undefined ? start() : inside('net', plan.network, start);
     });
