@@ -21,7 +21,7 @@ const SLOW_CALL = `${SLOW}?busyMs=1000`;
 const OTHER = 'other';
 const WARM = 'warm';
 const CALLS_PER_SECOND = 20;
-/** The load of `bench:failover`. Each cold function has scaled to zero before its next turn. */
+/** The load of `bench -- failover`. Each cold function has scaled to zero before its next turn. */
 const LOAD = { warmPerSecond: 500, coldPerSecond: 50 } as const;
 const COLD_FUNCTIONS = 1_000;
 

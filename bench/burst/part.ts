@@ -1,4 +1,4 @@
-/** The common shape of the parts of `bench:burst`. */
+/** The common shape of the parts of `bench -- burst`. */
 import { table } from '../lib/table.ts';
 import type { Bench } from '../lib/program.ts';
 import type { Release } from '../lib/releases.ts';

@@ -129,7 +129,7 @@ function measurementsOf(
   return all.length > 0 ? all : [() => measureCurve(setup, rates ?? CURVE, secondsOr(10))];
 }
 
-await runBench('bench:cold', async (bench) => {
+await runBench('bench cold', async (bench) => {
   const flags = flagsOf(FLAGS);
   const { json, svg } = resultFiles(flags);
   const parts: Part[] = [];

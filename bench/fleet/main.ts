@@ -77,7 +77,7 @@ function seriesOf(
   return hosts.length === 1 ? [ofFunctions] : [{ ...ofFunctions, settling: undefined }, ofHosts];
 }
 
-await runBench('bench:fleet', async (bench) => {
+await runBench('bench fleet', async (bench) => {
   const flags = flagsOf({
     hosts: { type: 'string', default: '3,8,16' },
     functions: { type: 'string', default: '100,1000,5000' },

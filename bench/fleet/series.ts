@@ -15,7 +15,7 @@ import type { Row, Series, SeriesResult } from './result.ts';
 
 const [plan = '', file] = process.argv.slice(2);
 
-await runBench('bench:fleet', async (bench) => {
+await runBench('bench fleet', async (bench) => {
   const series = JSON.parse(plan) as Series;
   const { grows, sizes, rounds } = series;
   const fleet = await Fleet.start(bench, Math.max(...sizes.map(({ hosts }) => hosts)));

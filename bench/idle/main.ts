@@ -46,7 +46,7 @@ async function openHost(bench: Bench, { name, program }: Release): Promise<Idle>
   return { pids: () => [pid, ...descendantsOf(pid)], close };
 }
 
-await runBench('bench:idle', async (bench) => {
+await runBench('bench idle', async (bench) => {
   const flags = flagsOf({
     rest: { type: 'string', default: '60' },
     seconds: { type: 'string', default: '30' },

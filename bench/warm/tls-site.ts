@@ -1,4 +1,4 @@
-/** One cluster of `bench:warm --only tls`, with its functions and the loads that are compared. */
+/** One cluster of `bench -- warm --only tls`, with its functions and the loads that are compared. */
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';

@@ -40,7 +40,7 @@ export class RemoteLoad {
 
   static async #start(network: string, options: TrafficOptions): Promise<RemoteLoad> {
     const script = fileURLToPath(new URL('inside/load.ts', import.meta.url));
-    const node = [process.execPath, ...process.execArgv, script, JSON.stringify(options)];
+    const node = [process.execPath, script, JSON.stringify(options)];
     const child = spawn('nsenter', [`--net=${network}`, ...node], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       // Linux may share the CPU by session (sched(7), autogroup). Beside the machines' daemons, the load

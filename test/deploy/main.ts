@@ -57,7 +57,7 @@ try {
 async function runPart(part: string): Promise<Outcome> {
   mkdirSync(join(folder, part));
   const script = fileURLToPath(new URL(`parts/${part}.ts`, import.meta.url));
-  const node = [process.execPath, ...process.execArgv, script, join(folder, part), resolve(cache ?? folder)];
+  const node = [process.execPath, script, join(folder, part), resolve(cache ?? folder)];
   const [program = '', ...args] = part === 'schemas' ? node : [...APART, ...node];
   const sysctls = readSysctls();
   const child = spawn(program, args, { stdio: 'inherit', detached: true });

@@ -1,5 +1,5 @@
 /**
- * `bench:burst --only clones`: each application with and without `clone`, and the highest steady rate of
+ * `bench -- burst --only clones`: each application with and without `clone`, and the highest steady rate of
  * clones of the first.
  */
 import { cdfSvg } from '../../lib/cdf.ts';

@@ -72,7 +72,7 @@ export async function running(
 
 let shim: Promise<string> | undefined;
 
-/** A bundle starts much faster than the sources under tsx. */
+/** A bundle starts much faster than the sources. */
 async function shimFile(): Promise<string> {
   shim ??= build({
     entryPoints: [join(packageRoot(), 'src/runtime/shim.ts')],
