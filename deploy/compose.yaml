@@ -51,7 +51,7 @@ x-nats: &nats
 
 x-baton: &baton
   <<: *common
-  image: baton:0.12.0
+  image: baton:0.13.0
 
 x-control-plane: &control-plane
   <<: *baton

@@ -76,7 +76,7 @@ spec:
       initContainers:
         # A sidecar: it starts before the replica, and keeps running while the replica transfers leadership at shutdown.
         - name: nats
-          image: baton:0.12.0
+          image: baton:0.13.0
           restartPolicy: Always
           # The monitoring port has no authentication, so it is open only on loopback, for the probes.
           command:
@@ -126,7 +126,7 @@ spec:
             - { name: data, mountPath: /var/lib/baton, subPath: nats }
       containers:
         - name: control-plane
-          image: baton:0.12.0
+          image: baton:0.13.0
           # An empty replica rejoins the others. Only if all three are empty do they start a new cluster.
           args: [control-plane, --config, /etc/baton/control-plane.json, --bootstrap-if-new]
           env:

@@ -104,7 +104,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: data-plane
-          image: baton:0.12.0
+          image: baton:0.13.0
           args: [data-plane, --config, /etc/baton/data-plane.json, --ephemeral]
           env:
             - name: POD_NAME

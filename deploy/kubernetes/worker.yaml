@@ -73,7 +73,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: worker
-          image: baton:0.12.0
+          image: baton:0.13.0
           args: [worker, --config, /etc/baton/worker.json, --ephemeral]
           env:
             - name: POD_NAME

@@ -12,7 +12,7 @@ Only baton generate kubernetes can be repeated: it changes what its flags name.
 
 Examples:
   baton generate compose --isolation jail --workers 4
-  baton generate kubernetes --image registry.example.com/baton:0.12.0 --isolation jail
+  baton generate kubernetes --image registry.example.com/baton:0.13.0 --isolation jail
   baton generate kubernetes --workers 128 --set worker.labels.disk=ssd
   baton generate hosts a.example b.example c.example
   baton generate renew --out .baton/compose

@@ -46,7 +46,7 @@ export function parseImage(text: string): Image {
     `--image: ${JSON.stringify(text.slice(0, 80))} is not an image name`,
     {
       fields: { path: '--image' },
-      hint: 'write NAME:TAG, for example registry.example.com/baton:0.12.0',
+      hint: 'write NAME:TAG, for example registry.example.com/baton:0.13.0',
     },
   );
 }
