@@ -1,6 +1,6 @@
 /**
- * `bench -- warm --only runtime`: the CPU and memory of a handler beside Hono's Node server, and the CPU of its
- * start beside plain Node's. The processes take turns, and a ratio is the median of the turns' ratios.
+ * `bench -- warm --only runtime`: the CPU and memory of a handler beside Hono's Node server, and the CPU of
+ * its start beside plain Node's. The processes take turns, and a ratio is the median of the turns' ratios.
  */
 import { BatonError } from '../../../src/lib/errors.ts';
 import { median, round } from '../../lib/figures.ts';

@@ -127,7 +127,8 @@ function withText(parts: Parts, text: string, type: string): ResponseState {
 /** Versions of Node differ in their handling of shared, resizable and detached buffers. */
 function isPlainBytes(body: unknown): body is Uint8Array {
   if (!types.isUint8Array(body) || body.length === 0) return false;
-  return types.isArrayBuffer(body.buffer) && !body.buffer.resizable;
+  // Node 20 has `resizable`, but TypeScript declares it together with `transfer`, which Node 20 lacks.
+  return types.isArrayBuffer(body.buffer) && !(body.buffer as { resizable?: boolean }).resizable;
 }
 
 function stateFrom(body: unknown, init: unknown): ResponseState {
