@@ -33,16 +33,14 @@ export function startTime(pid: number): string | undefined {
 }
 
 /** A process that has ended is listed as a zombie until its parent has waited for it. */
-function inPs(pid: number, locale?: NodeJS.ProcessEnv): string | undefined {
-  const line = psSync(['-o', 'state=', '-o', 'lstart=', '-p', String(pid)], locale);
+function inPs(pid: number): string | undefined {
+  const line = psSync(['-o', 'state=', '-o', 'lstart=', '-p', String(pid)]);
   return /^[^Z]\S*\s+(.+)/.exec(line)?.[1];
 }
 
 export function isAlive({ pid, startedAt }: StartedProcess): boolean {
   const present = startTime(pid);
-  if (present === undefined) return false;
-  // Up to 0.6, the time was stored in the zone and language of the shell.
-  return present === startedAt || (process.platform !== 'linux' && inPs(pid, {}) === startedAt);
+  return present !== undefined && present === startedAt;
 }
 
 /** An empty start time, on systems without one, matches no process. */

@@ -8,19 +8,19 @@ import { execFile, execFileSync } from 'node:child_process';
 const NEUTRAL = { TZ: 'UTC', LC_ALL: 'C' };
 const MAX_OUTPUT_BYTES = 67_108_864;
 
-function optionsOf(locale: NodeJS.ProcessEnv): {
+function psOptions(): {
   env: NodeJS.ProcessEnv;
   maxBuffer: number;
   encoding: 'utf8';
 } {
   const PATH = `${process.env['PATH'] || '/usr/bin'}:/bin`;
-  return { env: { ...process.env, ...locale, PATH }, maxBuffer: MAX_OUTPUT_BYTES, encoding: 'utf8' };
+  return { env: { ...process.env, ...NEUTRAL, PATH }, maxBuffer: MAX_OUTPUT_BYTES, encoding: 'utf8' };
 }
 
 /** @returns its output; empty if no process matches */
-export function psSync(args: readonly string[], locale: NodeJS.ProcessEnv = NEUTRAL): string {
+export function psSync(args: readonly string[]): string {
   try {
-    return execFileSync('ps', args, { stdio: ['ignore', 'pipe', 'ignore'], ...optionsOf(locale) }).trim();
+    return execFileSync('ps', args, { stdio: ['ignore', 'pipe', 'ignore'], ...psOptions() }).trim();
   } catch {
     return '';
   }
@@ -29,6 +29,6 @@ export function psSync(args: readonly string[], locale: NodeJS.ProcessEnv = NEUT
 /** As {@link psSync}. */
 export function ps(args: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
-    execFile('ps', args, optionsOf(NEUTRAL), (error, output) => resolve(error ? '' : output.trim()));
+    execFile('ps', args, psOptions(), (error, output) => resolve(error ? '' : output.trim()));
   });
 }

@@ -6,7 +6,6 @@ import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { isPortFree } from '../../../src/os/ports.ts';
 import { survivingGroups } from '../../../src/os/process-groups.ts';
 import { isAlive, startTime, thisProcess } from '../../../src/os/process-identity.ts';
-import { psSync } from '../../../src/os/ps.ts';
 import { Folder } from '../cli/folder.ts';
 
 const { platform, pid } = process;
@@ -17,13 +16,11 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-it('recognizes a process in another time zone, and by the local time that 0.6 stored', () => {
+it('recognizes a process in another time zone', () => {
   const started = thisProcess();
   vi.stubEnv('TZ', 'NPT-5:45');
-  const local = psSync(['-o', 'lstart=', '-p', String(pid)], {});
-  expect(local).not.toBe(started.startedAt);
-  const times = [started.startedAt, local, 'Thu Jan  1 00:00:00 1970'];
-  expect(times.map((startedAt) => isAlive({ pid, startedAt }))).toEqual([true, true, false]);
+  const times = [started.startedAt, 'Thu Jan  1 00:00:00 1970'];
+  expect(times.map((startedAt) => isAlive({ pid, startedAt }))).toEqual([true, false]);
 });
 
 it('takes a zombie for ended', async () => {
