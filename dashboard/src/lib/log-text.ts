@@ -8,6 +8,3 @@
 const ESCAPES = /\u001b(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001b]*(?:\u0007|\u001b\\)|\([0-~])/g;
 
 export const plainText = (text: string): string => text.replace(ESCAPES, '');
-
-/** Returns the text in lower case, as that search compares it. */
-export const folded = (text: string): string => text.toLowerCase().replaceAll('ς', 'σ');

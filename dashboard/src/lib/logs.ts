@@ -1,7 +1,6 @@
 /** Log lines of a function, followed by cursor. */
 import { useMemo } from 'preact/hooks';
 import { get, withQuery, type api } from './api.ts';
-import { folded, plainText } from './log-text.ts';
 import { Memory } from './memory.ts';
 import { useRepeated, type Loaded } from './poll.ts';
 import { hasReturned } from './router.ts';
@@ -78,12 +77,7 @@ async function nextLogs(query: LogQuery, reading: Reading): Promise<Logs> {
   const page = await get<api.GetLogsReply>(
     withQuery('/v1/logs', { ...query, sinceMs, cursor, newestFirst: isBack }),
   );
-  // UPGRADE(0.11): such a leader ignores `search`.
-  const search = folded(query.search ?? '');
-  const rows = page.rows.filter(({ text, callId = '' }) =>
-    [plainText(text), callId].some((part) => folded(part).includes(search)),
-  );
-  return withPage(before, { ...page, rows }, isBack, reading.isHeld && !isBack ? Infinity : KEPT_LINES);
+  return withPage(before, page, isBack, reading.isHeld && !isBack ? Infinity : KEPT_LINES);
 }
 
 function withPage(before: Logs | undefined, page: api.GetLogsReply, isBack: boolean, kept: number): Logs {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { adviceOf } from '../../../dashboard/src/lib/advice.ts';
-import { folded as foldedInPage, plainText } from '../../../dashboard/src/lib/log-text.ts';
+import { plainText } from '../../../dashboard/src/lib/log-text.ts';
 import { unauthorized, unknownFunction } from '../../../src/api/errors.ts';
 import { roomError } from '../../../src/control-plane/functions/room-error.ts';
 import { folded, matchesSearch } from '../../../src/core/requests/call-logs.ts';
@@ -48,5 +48,4 @@ it.each([
   ['Ärger', 'äRG'],
 ])('the search finds %j by %j, although a letter’s lower case may depend on its place', (text, search) => {
   expect(matchesSearch({ text }, folded(search))).toBe(true);
-  expect(foldedInPage(text)).toContain(foldedInPage(search));
 });

@@ -24,8 +24,7 @@ const replies = new Memory<api.InvokeFunctionReply | undefined>();
 export function TestCall({ fn: { name } }: TabProps): VNode {
   const { run, error, isBusy } = useAction(async (fields: Fields) => {
     replies.set(name, undefined);
-    const request = { ...fields, headers: joinedHeaders(fields.rawHeaders) };
-    replies.set(name, await post<api.InvokeFunctionReply>(`${functionPath(name)}/invoke`, request));
+    replies.set(name, await post<api.InvokeFunctionReply>(`${functionPath(name)}/invoke`, fields));
   });
   const reply = replies.get(name);
   const callId = reply?.headers['x-call-id'];
@@ -107,14 +106,4 @@ function Form(props: { name: string; isBusy: boolean; onSend: (fields: Fields) =
       </ActionButton>
     </form>
   );
-}
-
-/** UPGRADE(0.11): `baton dashboard` may reach such a replica, which ignores `rawHeaders`. */
-function joinedHeaders(text: string): Record<string, string> {
-  const values = new Map<string, string[]>();
-  for (const [, name = '', value = ''] of text.matchAll(/^([^:\n]+):(.*)$/gm)) {
-    const key = name.trim().toLowerCase();
-    values.set(key, [...(values.get(key) ?? []), value.trim()]);
-  }
-  return Object.fromEntries(Array.from(values, ([name, all]) => [name, all.join(', ')]));
 }
