@@ -70,7 +70,7 @@ export class Context {
   #local: { readonly text: string; readonly cluster: LocalCluster } | undefined;
   #isRefreshed = false;
   #isNamed = false;
-  #order: { readonly isDeployment: boolean; begun?: Promise<number | undefined> } | undefined;
+  #order: { begun?: Promise<number | undefined> } | undefined;
   #begunAt: number | undefined;
   /** Within {@link sharingClients}: the open clients, by replica. */
   #shared: Map<string | undefined, Promise<Connection>> | undefined;
@@ -225,8 +225,8 @@ export class Context {
    * For a command that chooses the serving code. Its first request to the cluster then asks for its place in
    * the order of commands.
    */
-  takeOrder({ isDeployment }: { readonly isDeployment: boolean }): void {
-    this.#order = { isDeployment };
+  takeOrder(): void {
+    this.#order = {};
   }
 
   /** The command's place in that order, for its changes of functions. Known within {@link withClient}. */
@@ -246,8 +246,7 @@ export class Context {
     const { client, close } = await opening;
     try {
       const order = this.#order;
-      if (order !== undefined)
-        this.#begunAt = await (order.begun ??= client.beginCommand(order.isDeployment));
+      if (order !== undefined) this.#begunAt = await (order.begun ??= client.beginCommand());
       return await work(client);
     } catch (error) {
       if (target.kind !== 'context' || target.isOfHost) throw error;

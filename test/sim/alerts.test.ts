@@ -4,7 +4,6 @@ import { memoryKill } from '../../src/core/model/messages/exit.ts';
 import { ROOT } from '../../src/core/model/cluster/token.ts';
 import { sandboxId } from '../../src/lib/ids.ts';
 import { limits } from '../../src/lib/limits.ts';
-import { withUpkeepStowed } from '../../src/api/resources/backups/backup-keys.ts';
 import { ApiService } from '../../src/api/server/service.ts';
 import type { EditUpkeep } from '../../src/core/model/metadata.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -274,7 +273,7 @@ it('a receiver that is still paused a day after its restore is a problem', async
     const [entry] = (await world.leader()?.controlPlane?.read())?.tables.upkeep.backup() ?? [];
     await cluster.api('removeReceiver', { name: 'chat', requestId: '0-remove-chat' });
     await cluster.api('restore', {
-      entry: encodeMetadataCommand(withUpkeepStowed(entry as EditUpkeep)),
+      entry: encodeMetadataCommand(entry as EditUpkeep),
       requestId: '0-restore-chat',
     });
     expect(await problems()).toEqual([]);

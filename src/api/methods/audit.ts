@@ -41,7 +41,6 @@ export const listAudit: Call<'listAudit'> = {
       rows,
       truncated: rows.length < matching.length,
       full: records.length >= limits.auditRecords,
-      // UPGRADE(0.11): without this field, the command line of that release warns that nothing is recorded.
       recording: true,
     };
   },

@@ -16,7 +16,6 @@ import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { FunctionName } from '../../lib/ids.ts';
 import type { Clock } from '../../ports/system.ts';
 import { notLeader } from '../leader/leadership.ts';
-import { isTooNew } from '../raft/proposal-errors.ts';
 import { refusal } from '../raft/refusals.ts';
 import type { Replica } from '../replica.ts';
 
@@ -84,14 +83,8 @@ export class CommandOrder {
     const { requestId, preview } = request;
     const { choice } = this.of('deletion', request, by);
     const command = { kind: 'delete-preview', requestId, preview, prefix: by.prefix, choice } as const;
-    try {
-      const outcome = await this.#replica.commit(command, by);
-      if (outcome.kind !== 'done') throw refusal(outcome, preview);
-    } catch (error) {
-      // UPGRADE(0.11): a replica of that release cannot store this command. The error is ignored, because the
-      // preview's functions are deleted all the same.
-      if (!isTooNew(error)) throw error;
-    }
+    const outcome = await this.#replica.commit(command, by);
+    if (outcome.kind !== 'done') throw refusal(outcome, preview);
   }
 }
 

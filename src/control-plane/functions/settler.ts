@@ -10,7 +10,6 @@
 import type { RoomWait } from '../../core/leader/rollouts/room-waits.ts';
 import type { Applied } from '../../core/metadata/metadata-state.ts';
 import { areSameRoutes } from '../../core/metadata/settled-routes.ts';
-import { CAPABILITIES } from '../../core/model/capabilities.ts';
 import { isSettled, type FunctionRecord, type RoutesOutcome } from '../../core/model/function.ts';
 import type { MetadataOutcome, RouteFunction } from '../../core/model/metadata.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -153,10 +152,7 @@ export class RouteSettler implements LeaderService {
 
   /** Commits that the routes have failed to start, if the leader has found that. */
   async #storeFailure(record: FunctionRecord): Promise<void> {
-    const { leader, raft } = this.#term;
-    // UPGRADE(0.11): until the first deployment, the log must stay readable for that release.
-    if (raft.state.clusterVersion < CAPABILITIES.routeOutcomes) return;
-    if (!record.settled?.hasFailed && leader.hasFailedRoutes(record))
+    if (!record.settled?.hasFailed && this.#term.leader.hasFailedRoutes(record))
       await this.#commitOutcome(record, 'failed');
   }
 

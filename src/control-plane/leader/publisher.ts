@@ -233,6 +233,8 @@ export class Publisher implements LeaderService {
       missingVolumes: missing.length === 0 ? undefined : { rows: missing },
       computing: computing.length === 0 ? undefined : { revisions: computing },
       starting: starting.length === 0 ? undefined : { revisions: starting },
+      // UPGRADE(0.12): an empty list is sent too. Without one, a data plane of that release shortens the
+      // grace period of streams with `stopFirst`.
       overdue: { sandboxes: leader.overdueSandboxes() },
       complete: leader.isReconstructed,
       http: self.http,

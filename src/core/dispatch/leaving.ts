@@ -63,9 +63,9 @@ export class LeavingEndpoints<T> {
   readonly #revisionOf: (state: EndpointState) => RevisionDispatch<T>;
   /**
    * The sandboxes that the last beacon lists as overdue, because callers have waited too long for their room
-   * (LV5). It is undefined if the leader is of an older release, which has no such list.
+   * (LV5).
    */
-  overdue: readonly string[] | undefined = [];
+  overdue: readonly string[] = [];
   /** When {@link sweep} is due, or Infinity if no endpoint is withdrawn. */
   nextMs: number = Infinity;
 
@@ -169,8 +169,7 @@ export class LeavingEndpoints<T> {
   }
 
   #isOverdue({ state, departure, tickets }: Leaving<T>, nowMs: number): boolean {
-    if (departure.withdrawnMs === undefined || this.overdue?.includes(state.endpoint.sandbox) !== true)
-      return false;
+    if (departure.withdrawnMs === undefined || !this.overdue.includes(state.endpoint.sandbox)) return false;
     return tickets.every((ticket) => holdOf(ticket, nowMs) === undefined);
   }
 
@@ -184,10 +183,7 @@ export class LeavingEndpoints<T> {
     if (routing?.stopFirst !== true) return this.#streamGraceMs;
     // A deleted function's sandbox delays a new function of that name.
     const isDeleted = endpoint !== undefined && this.#revisionOf(endpoint).routing === undefined;
-    // UPGRADE(0.11): a leader of that release lists no overdue sandboxes, so no stream is ended for waiting
-    // callers.
-    const isUnlisted = this.overdue === undefined;
-    if (calls > 0 || isDeleted || isUnlisted) return stopGraceMs(routing);
+    if (calls > 0 || isDeleted) return stopGraceMs(routing);
     // With a shorter grace period, as under `baton dev`, the exit of the sandbox would break a subscription.
     return Math.max(this.#streamGraceMs, isSubscribed(stream) ? CLOSED_MS : 0);
   }

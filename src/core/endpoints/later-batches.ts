@@ -7,12 +7,7 @@
  * as of one batch.
  */
 import type { RevisionId, SandboxId } from '../../lib/ids.ts';
-import {
-  prevSeqOf,
-  type EndpointBatch,
-  type EndpointChange,
-  type EndpointSnapshot,
-} from '../model/messages/broadcast.ts';
+import type { EndpointBatch, EndpointChange, EndpointSnapshot } from '../model/messages/broadcast.ts';
 import type { Endpoint, RevisionOwner } from '../model/sandbox.ts';
 
 /**
@@ -36,8 +31,8 @@ export class LaterBatches {
 
   /** Stores a batch. Batches may come in any order, and more than once. */
   add(batch: EndpointBatch): void {
-    if (this.#batches.has(prevSeqOf(batch))) return;
-    this.#batches.set(prevSeqOf(batch), batch);
+    if (this.#batches.has(batch.seq - 1)) return;
+    this.#batches.set(batch.seq - 1, batch);
     this.#changes += batch.changes.length;
     for (const [seq, oldest] of this.#batches) {
       if (this.#changes <= MOST_CHANGES) break;

@@ -10,7 +10,7 @@ const LAST_RELEASE = releaseOfVersion(OLDEST_PEER_VERSION);
 const THIS_RELEASE = releaseOfVersion(CURRENT_VERSION);
 
 /**
- * Whether a version text, such as `0.10.0+g1a2b3c4`, is from before the last release. An empty or unreadable
+ * Whether a version text, such as `0.11.0+g1a2b3c4`, is from before the last release. An empty or unreadable
  * one proves nothing.
  */
 export function isOlderRelease(text: string): boolean {

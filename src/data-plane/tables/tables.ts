@@ -25,6 +25,7 @@ import { compareFence, NO_FENCE, type Fence, type Incarnation } from '../../core
 import { ReachedQuotas } from '../../core/dispatch/reached-quotas.ts';
 import type { Beacon, EndpointChange, SpecBatch } from '../../core/model/messages/broadcast.ts';
 import { LOWER_FENCE_MESSAGE } from '../../core/model/messages/lower-beacons.ts';
+import { OLDEST_PEER_VERSION } from '../../core/model/capabilities.ts';
 import { olderReleaseError } from '../../core/model/older-release.ts';
 import type { Bus, BusMessage, BusSubscription } from '../../ports/bus.ts';
 import type { Clock, Logger, Random, Timer } from '../../ports/system.ts';
@@ -326,10 +327,9 @@ export class Tables {
     this.#applySpecs(update);
     if (update.fenced) return;
     this.#options.onAllSpecs();
-    // UPGRADE(0.11): leaders of 0.11 announce no version. They always send `subscribersFollow`, so a revision
-    // without that field comes from a still older leader.
-    const revision = snapshot.functions[0]?.revisions[0];
-    if (revision === undefined || revision.subscribersFollow !== undefined) return;
+    // A leader announces no version, but each record names the version that derived it.
+    const [record] = snapshot.functions;
+    if (record === undefined || record.version >= OLDEST_PEER_VERSION) return;
     const { message, hint } = olderReleaseError('the leader');
     this.#options.logger.error({}, `${message}; ${hint}`);
   }

@@ -108,7 +108,7 @@ export class Command {
     let text = '';
     try {
       const isOrdered = this.intent.kind !== 'write';
-      const { begunAt } = isOrdered ? await this.#call('beginCommand', { isDeployment: true }) : {};
+      const { begunAt } = isOrdered ? await this.#call('beginCommand', {}) : {};
       if (isOrdered) this.begunMs = world.nowMs;
       await this.#change({ begunAt, requestId: `0-${this.id}` });
       this.outcome = 'succeeded';

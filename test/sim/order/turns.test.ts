@@ -30,7 +30,7 @@ class Cluster extends CallCluster {
 
   /** @param isOrdered it comes from the command line, and not from the HTTP API */
   async command(method: UnaryMethod, fields: object, isOrdered = true): Promise<string> {
-    const order = isOrdered ? await this.api('beginCommand', { isDeployment: true }) : {};
+    const order = isOrdered ? await this.api('beginCommand', {}) : {};
     const request = { name, requestId: `0-command${++this.#ids}`, ...order, ...fields };
     const service = this.world.leader()?.service ?? expect.fail('no leader');
     return service.call(method, request as never, false).then(() => 'done', explain);

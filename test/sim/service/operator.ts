@@ -130,8 +130,7 @@ export class Operator {
     if (kind === 'restart') return this.#call('restartFunction', { name });
     if (kind === 'secret') return this.#setSecret(secret);
     const requestId = this.#nextRequestId();
-    const isDeployment = kind === 'deploy' || kind === 'untried';
-    const common = { requestId, begunAt: (await this.#call('beginCommand', { isDeployment })).begunAt };
+    const common = { requestId, begunAt: (await this.#call('beginCommand', {})).begunAt };
     const numbers = versions.map((version) => this.#numbers.get(version) ?? 0);
     if (kind === 'rollback') return this.#call('rollbackFunction', { ...common, name, to: numbers[0] });
     if (kind === 'split') {

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ApiClient, writtenToWire } from '../../../src/api/client/client.ts';
 import { run } from '../../../src/cli/program.ts';
 import { DEFAULTS_NOTICE } from '../../../src/cli/deploy/project/functions-file.ts';
-import { LAST_DEFAULTS, mainRevision, type Revision } from '../../../src/core/model/function.ts';
+import { mainRevision, type Revision } from '../../../src/core/model/function.ts';
 import { DevPlan } from '../../../src/dev/dev-plan.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { startCompletingReplica, type TestReplica } from '../api/replica.ts';
@@ -59,7 +59,7 @@ it.each(['0.5', 'latest', '7', '', '{ any: [thing] }', 'x'.repeat(100)])(
   async (value) => {
     const file = write('baton.yaml', `name: api\npath: api.py\ndefaults: ${value}\n`);
     const { code, err } = await baton('deploy', file);
-    expect([code, noticesIn(err), revision().spec.sandbox.defaults], err).toEqual([0, 1, LAST_DEFAULTS]);
+    expect([code, noticesIn(err), revision().spec.sandbox.defaults], err).toEqual([0, 1, undefined]);
   },
 );
 
@@ -88,7 +88,7 @@ it('--set accepts any value, and the flag --defaults fails before anything chang
   expect((await baton('deploy', path, '--defaults', 'latest')).err).toContain('--defaults');
   expect(replica.state.records()).toEqual([]);
   const { code, err } = await baton('deploy', path, '--set', 'defaults=anything at all, and long');
-  expect([code, noticesIn(err), revision().spec.sandbox.defaults]).toEqual([0, 0, LAST_DEFAULTS]);
+  expect([code, noticesIn(err), revision().spec.sandbox.defaults]).toEqual([0, 0, undefined]);
 });
 
 it('the API accepts any value', async () => {
@@ -107,7 +107,7 @@ it('the API accepts any value', async () => {
 });
 
 it.each(['0.11', '0.6', undefined])(
-  'a function with the stored value %s is unchanged by its deployment and by its export',
+  'a function with the stored value %s is unchanged by its deployment and by its export, and later revisions inherit the value',
   async (defaults) => {
     const path = join(folder, 'api.py');
     await baton('deploy', path);
@@ -135,5 +135,9 @@ it.each(['0.11', '0.6', undefined])(
     const exported = write('exported.yaml', JSON.stringify(listed?.spec));
     expect((await baton('apply', '-f', exported)).out).toContain('api, unchanged');
     expect(revision()).toEqual(stored);
+
+    await baton('deploy', path, '--set', 'max=7');
+    expect(revision().number).toBe(stored.number + 1);
+    expect(revision().spec.sandbox.defaults).toBe(defaults);
   },
 );

@@ -112,7 +112,7 @@ describe('the first table of an adopted cluster', () => {
   });
 
   it.each([
-    [{ id: 'w2', state: 'alive', version: '0.10.0' }, 'w2 runs a release before 0.11'],
+    [{ id: 'w2', state: 'alive', version: '0.11.0' }, 'w2 runs a release before 0.12'],
     [{ id: 'w9', state: 'alive', certificate: {} }, 'w9 runs, but is not in the directory'],
   ])('refuses the worker %j', (worker, message) => {
     const replicas = ['r1', 'r2', 'r3'].map((id) => ({ id, certificate: {} }));

@@ -7,10 +7,10 @@ import { previousLink } from '../../../src/hosting/host/releases/release.ts';
 import { put, RECORD, surroundings } from './fixtures.ts';
 
 it.each([
-  ['a host of 0.10', 'member', '0.10.0', undefined, true],
-  ['an interrupted upgrade from 0.10', 'member', '0.11.0', '0.10.0', true],
-  ['a host of 0.11', 'member', '0.11.0', undefined, false],
-  ['an unfinished setup of 0.10', 'preparing', '0.10.0', undefined, false],
+  ['a host of 0.11', 'member', '0.11.0', undefined, true],
+  ['an interrupted upgrade from 0.11', 'member', '0.12.0', '0.11.0', true],
+  ['a host of 0.12', 'member', '0.12.0', undefined, false],
+  ['an unfinished setup of 0.11', 'preparing', '0.11.0', undefined, false],
 ] as const)('%s', (_, stage, current, previous, isRefused) => {
   const { paths } = surroundings();
   recordFile.write(paths, { ...RECORD, stage });
@@ -24,6 +24,6 @@ it.each([
     }
   };
   expect(hintOf()).toBe(
-    isRefused ? 'first upgrade all hosts to 0.11, each with its own baton host upgrade' : undefined,
+    isRefused ? 'first upgrade all hosts to 0.12, each with its own baton host upgrade' : undefined,
   );
 });

@@ -87,7 +87,7 @@ it.each([
   for (let round = 0; round < 10; round++) {
     stage.run(livesMs);
     for (const { id, state } of [...core.sandboxes.values()])
-      if (state === 'ready') core.onGone(id, 'exit 124', '');
+      if (state === 'ready') core.onGone(id, 'exit 124', '', { cause: 'status', status: 124 });
   }
   expect(stage.reason()?.includes('exited unexpectedly')).toBe(isPaused);
 });
@@ -101,7 +101,7 @@ it.each([2_500, 7_000])('one whose sandboxes live for %i ms is started with grow
   for (const untilMs = stage.nowMs + 60_000; stage.nowMs < untilMs;) {
     stage.run(livesMs);
     for (const { id } of [...core.sandboxes.values()].filter(({ state }) => state === 'ready')) {
-      core.onGone(id, 'exit 1', '');
+      core.onGone(id, 'exit 1', '', { cause: 'status', status: 1 });
       ends.push(stage.nowMs);
     }
     stage.run(50);

@@ -101,7 +101,8 @@ it.each<[string, (stage: Stage) => void]>([
     'the loss of its sandboxes',
     (stage) => {
       for (const { core } of stage.workers.values())
-        for (const { id } of stage.leader.sandboxes()) core.onGone(id, 'exit 1', '');
+        for (const { id } of stage.leader.sandboxes())
+          core.onGone(id, 'exit 1', '', { cause: 'status', status: 1 });
     },
   ],
 ])('the invariants find a settled revision that stays asleep after %s', (_event, cause) => {

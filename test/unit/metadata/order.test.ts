@@ -3,9 +3,8 @@
  * earlier command is then rejected as `overtaken`.
  */
 import { describe, expect, it } from 'vitest';
-import { planProposal } from '../../../src/core/metadata/cluster-version.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
-import { CURRENT_VERSION, OLDEST_PEER_VERSION } from '../../../src/core/model/capabilities.ts';
+import { CURRENT_VERSION, versionOfRelease } from '../../../src/core/model/capabilities.ts';
 import type { Ordered, VersionRecord, ProposedCommand } from '../../../src/core/model/metadata.ts';
 import type { LatestChoice, Order, ValueName } from '../../../src/core/model/cluster/order.ts';
 import {
@@ -332,16 +331,8 @@ describe('a preview', () => {
   });
 });
 
-it('commands are ordered by the rules of 0.11 until all replicas are upgraded, and those rows stay in force', () => {
-  const state = new MetadataState();
-  const members = (oldest: number) => [{ id: 'r1', version: oldest, isReachable: true }] as never;
-  const planned = ({ clusterVersion: _own, ...command }: Command, oldest: number): Command =>
-    planProposal(command, state, members(oldest)).entry;
-  const old = planned(at(LATER, version(1)), OLDEST_PEER_VERSION);
-  expect(old.order).toEqual({ choice: choiceAt(LATER), isRefusable: true });
-  const upgraded = planned(at(EARLIER, version(2)), CURRENT_VERSION);
-  expect([upgraded.order?.stated, apply(state, old, upgraded)]).toEqual([
-    ['existence', 'traffic'],
-    'overtaken',
-  ]);
+it('a row that 0.11 has stored stays in force', () => {
+  const order = { choice: choiceAt(LATER), isRefusable: true };
+  const old = { ...version(1), order, clusterVersion: versionOfRelease('0.11.0') };
+  expect(apply(new MetadataState(), old, at(EARLIER, version(2)))).toBe('overtaken');
 });

@@ -7,7 +7,15 @@ import {
 import { crashesFinding, lastCrashes } from '../../../src/control-plane/upkeep/function-findings.ts';
 import { keyOf } from '../../../src/core/alerts/admission.ts';
 import type { Observation } from '../../../src/core/alerts/tracker.ts';
-import { exitOf, withBackoff, type HandledExit } from '../../../src/core/model/messages/exit.ts';
+import {
+  exitOf,
+  FULL_HOST,
+  memoryKill,
+  processExit,
+  withBackoff,
+  type Exit,
+  type HandledExit,
+} from '../../../src/core/model/messages/exit.ts';
 import * as api from '../../../src/wire/gen/baton/api/v1/api.ts';
 import { problem } from '../../property/alerts/timeline.ts';
 
@@ -110,20 +118,19 @@ it('a second problem of one subject makes its finding worse, and the text is one
   });
 });
 
-it.each([
-  ['exit 1', [60, 40, 20], true],
-  ['SIGKILL, probably out of memory', [500, 300, 100], true],
-  ['exit 1', [90, 70, 50], false],
-  ['exit 1', [61, 60, 1, 0], false],
-  ['exit 1', [800, 400, 0], false],
-  ['exit 0 on a', [60, 40, 20], false],
-  ['SIGTERM', [60, 40, 20], false],
-  ['it exited between two worker reports', [60, 40, 20], false],
-  ['it used 121 MiB of memory; memoryLimitMiB is 100', [60, 40, 20], true],
-  ['its worker was near its memory limit of 512 MiB, and it used the most: 300 MiB', [60, 40, 20], true],
-  ['exit 124', [60, 40, 20], false],
-])('%j at %j seconds ago is a slow crash loop: %s', (reason, ages, isLoop) => {
-  expect(isCrashLoop(withBackoff(exitOf({ reason }), 0), ages)).toBe(isLoop);
+it.each<[Exit, number[], boolean]>([
+  [processExit(1).exit, [60, 40, 20], true],
+  [memoryKill('').exit, [500, 300, 100], true],
+  [FULL_HOST.exit, [60, 40, 20], true],
+  [processExit(1).exit, [90, 70, 50], false],
+  [processExit(1).exit, [61, 60, 1, 0], false],
+  [processExit(1).exit, [800, 400, 0], false],
+  [processExit(0).exit, [60, 40, 20], false],
+  [processExit(undefined, 'SIGTERM').exit, [60, 40, 20], false],
+  [exitOf(undefined), [60, 40, 20], false],
+  [processExit(124).exit, [60, 40, 20], false],
+])('%j at %j seconds ago is a slow crash loop: %s', (exit, ages, isLoop) => {
+  expect(isCrashLoop(withBackoff(exit, 0), ages)).toBe(isLoop);
 });
 
 it('exits that delay the next start are no slow crash loop', () => {

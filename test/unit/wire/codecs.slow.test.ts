@@ -154,11 +154,6 @@ describe('a kind that is not known here', () => {
 
   it('is not a malformed message, and a malformed one is no unknown kind', () => {
     expect(verdict(find('lookup'), Uint8Array.of(0x0a, 0x01, 0x2e)), 'a name with a dot').toBe('malformed');
-    // A fence, seq 5, and the tag of `prevSeq`.
-    const batchHead = [0x0a, 0x04, 0x08, 1, 0x10, 1, 0x10, 5, 0x20];
-    const ownSuccessor = Uint8Array.of(...batchHead, 5);
-    expect(verdict(find('endpoint batch'), ownSuccessor), 'a batch that follows itself').toBe('malformed');
-    expect(() => find('endpoint batch').decode(Uint8Array.of(...batchHead, 3))).not.toThrow();
     expect(verdict(find('worker report'), Uint8Array.of(0x0a, 0x05)), 'a length beyond the end').toBe(
       'malformed',
     );

@@ -18,7 +18,7 @@ import { limits } from '../../../lib/limits.ts';
 import { decodeMetadataCommand, encodeMetadataCommand } from '../../../wire/metadata-codec.ts';
 import { WireError } from '../../../wire/wire-error.ts';
 import type { BackupPart } from '../../server/backend.ts';
-import { withStowedKeysBack, withStowedUpkeepBack, withUpkeepStowed } from './backup-keys.ts';
+import { withStowedKeysBack, withStowedUpkeepBack } from './backup-keys.ts';
 
 const MAGIC = 'baton backup ';
 const FIRST_LINE = Buffer.from(`${MAGIC}1\n`);
@@ -53,9 +53,7 @@ async function* frames(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Ar
       yield Buffer.concat([head(ARTIFACT, SHA_BYTES + part.bytes), Buffer.from(part.digest, 'hex')]);
       yield* part.content;
     } else {
-      // Receivers of alerts and the schedule of backups are written in the form of earlier releases
-      // (backup-keys.ts).
-      const entry = encodeMetadataCommand(part.kind === 'edit-upkeep' ? withUpkeepStowed(part) : part);
+      const entry = encodeMetadataCommand(part);
       yield Buffer.concat([head(ENTRY, entry.length), entry]);
     }
   }

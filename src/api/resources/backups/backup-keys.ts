@@ -1,12 +1,13 @@
 /**
- * Converts the entries of backups that have some data stowed in unrelated fields, for backup-file.ts. An
+ * Reads the entries of backups that have some data stowed in unrelated fields, for backup-file.ts. An
  * entry is a command of Raft's log, and has a request id, which consists of a number (the base) and a text
  * (the nonce). Backups of releases 0.6 to 0.11 have these forms:
  *
  * - `parts` and `defaults` are JSON in the nonce of an entry's request id.
  * - The list of the keys that the user set is bits in the base of that id.
  * - The ids of volumes follow the revision's origin, the text that names where it was deployed from.
- * - A receiver of alerts, or the schedule of backups, is JSON in the nonce of an empty `EditHttps`.
+ * - A receiver of alerts, or the schedule of backups, is JSON in the nonce of an empty `EditHttps`. Backups
+ *   of 0.12 have this form too.
  */
 import { z } from 'zod';
 import { NO_REQUEST } from '../../../core/metadata/table.ts';
@@ -57,14 +58,6 @@ export function withStowedKeysBack(stored: RestoreRevision): RestoreRevision {
   } catch (error) {
     throw new WireError('malformed', 'entry', error);
   }
-}
-
-/**
- * Stows a receiver of alerts, or the schedule of backups. UPGRADE(0.11): the command line of that release
- * reads only this form.
- */
-export function withUpkeepStowed({ edit }: EditUpkeep): EditHttps {
-  return { kind: 'edit-https', requestId: { ...NO_REQUEST, nonce: JSON.stringify(edit) }, edit: {} };
 }
 
 /**

@@ -6,7 +6,6 @@
  * The settings are the keys that belong to the function as a whole, such as `access`, and not to one
  * revision.
  */
-import { LAST_DEFAULTS } from '../../../core/model/function.ts';
 import { OPTIONAL_KEYS } from '../../../core/model/functions/revision-keys.ts';
 import { isSettingName } from '../../../core/model/functions/settings.ts';
 import type * as api from '../../../wire/gen/baton/api/v1/api.ts';
@@ -68,9 +67,7 @@ export function writtenToWire(written: unknown): api.FunctionDocument {
   const document = canonicalDocument(written);
   const { settings } = parseFunctionDocument(document);
   // `settings` is sent even if it is empty, because without the field the function would keep its settings.
-  const message = { ...documentToWire(document as WrittenDocument), settings };
-  // UPGRADE(0.11): without the key `defaults`, a leader of that release gives the function older defaults.
-  return { ...message, defaults: LAST_DEFAULTS };
+  return { ...documentToWire(document as WrittenDocument), settings };
 }
 
 /** Converts a document to a message without validating it. `writtenToWire` does both. */

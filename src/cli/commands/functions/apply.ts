@@ -60,7 +60,7 @@ export function addApplyCommand(program: UserCommand): void {
 async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   const described: Described[] = [];
   for (const file of flags.file) described.push(...(await functionsIn(file)));
-  context.takeOrder({ isDeployment: true });
+  context.takeOrder();
   const target = documentsTarget(context, described, flags, (prepared) =>
     context.withClient((client) => putFunctions(context, client, prepared, flags)),
   );

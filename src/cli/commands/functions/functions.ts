@@ -41,7 +41,7 @@ function addDeleteCommand(program: UserCommand): void {
     .argument('<name...>', 'function names')
     .runs(async (context, names: string[]) => {
       const wanted = names.map((name) => functionName(name));
-      context.takeOrder({ isDeployment: false });
+      context.takeOrder();
       const rows = await context.withClient((client) => deleteAll(context, client, wanted));
       for (const { name, laggards } of rows) warnLaggards(context, name, laggards);
       context.value(

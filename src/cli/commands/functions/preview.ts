@@ -100,7 +100,7 @@ async function remove(
   name: string,
   { ifExists = false }: { ifExists?: boolean },
 ): Promise<void> {
-  context.takeOrder({ isDeployment: false });
+  context.takeOrder();
   const removed = await context.withClient(async (client) => {
     const members = async (): Promise<readonly string[]> =>
       (await previewsOf(client)).find((row) => row.name === name)?.functions ?? [];
@@ -141,10 +141,7 @@ async function remove(
 async function close({ begunAt }: Context, client: ApiClient, name: string): Promise<void> {
   // No preview has such a name. Without a place in the order, the token may delete nothing.
   if (!isLabel(name) || begunAt === undefined) return;
-  await client.mutate('closePreview', { name, begunAt }).catch((error: unknown) => {
-    // UPGRADE(0.11): that release lacks the call.
-    if (!isBatonError(error, 'unsupported')) throw error;
-  });
+  await client.mutate('closePreview', { name, begunAt });
 }
 
 async function secretsOf(

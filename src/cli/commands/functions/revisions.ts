@@ -105,7 +105,7 @@ ${UNREADY_HELP}
     )
     .runs(async (context, name: string, flags: RollbackFlags) => {
       const unmount = { names: unmountedOf(flags.volume) };
-      context.takeOrder({ isDeployment: false });
+      context.takeOrder();
       await context.withClient(async (client) => {
         const { to, ifGeneration } = flags;
         const rollback = client.rollbackFunction(functionName(name), {
@@ -177,7 +177,7 @@ async function route(
       'nothing to change',
       `pass shares such as 3=90 4=10, --tag or --untag; baton revisions ${name} lists the revisions`,
     );
-  context.takeOrder({ isDeployment: false });
+  context.takeOrder();
   await context.withClient(async (client) => {
     const fn = await client.call('getFunction', { name });
     for (const old of untag) if (!Object.hasOwn(fn.tags, old)) throw unknownRevision(fn, old);

@@ -186,7 +186,7 @@ async function change(
   name: string,
   call: (client: ApiClient) => Promise<ChangeSecretsReply>,
 ): Promise<ChangeSecretsReply> {
-  context.takeOrder({ isDeployment: false });
+  context.takeOrder();
   const timer = setTimeout(
     () => context.progress(`${name}: starting sandboxes with the new secrets …`),
     SLOW_MS,

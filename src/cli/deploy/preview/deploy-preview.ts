@@ -84,9 +84,8 @@ export async function previewTarget(
     return context.withClient(async (client) => {
       for (const member of members) await demandPreview(context, client, member);
       const secrets = { values, inherited: flags.inheritSecret ?? [] };
-      const deployed = await withSecrets(context, client, members, secrets, (complete) =>
-        putFunctions(context, client, complete, flags, overrides.changes),
-      );
+      const complete = await withSecrets(context, client, members, secrets);
+      const deployed = await putFunctions(context, client, complete, flags, overrides.changes);
       context.progress(
         `preview ${name} expires on ${timeText(expiresMs)}; baton preview delete ${name} removes it now`,
       );

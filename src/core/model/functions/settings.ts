@@ -130,8 +130,6 @@ export const SETTINGS: { readonly [Name in SettingName]: Setting<Name> } = {
     effect: 'restricts-callers',
     sample: { oldRevisions: 'internal' },
     storedDefault: 'internal',
-    later: (value) =>
-      value === 'public' ? [{ name: 'oldRevisions: public', since: 'publicRevisions' }] : [],
   },
   cors: {
     effect: 'restricts-requests',

@@ -79,7 +79,7 @@ export interface Beacon {
   readonly starting?: { readonly revisions: readonly RevisionId[] } | undefined;
   /**
    * The withdrawn sandboxes whose open responses and WebSockets must end now, because other callers wait for
-   * their resources. UPGRADE(0.11): leaders of that release send no such list.
+   * their resources.
    */
   readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
   /** Whether reconstruction has ended, so that snapshots are complete. */
@@ -109,16 +109,7 @@ export type EndpointChange =
 export interface EndpointBatch {
   readonly fence: Fence;
   readonly seq: number;
-  /**
-   * The `seq` of the batch before this one, if that is not `seq - 1`. UPGRADE(0.11): only leaders of that
-   * release skip numbers.
-   */
-  readonly prevSeq?: number | undefined;
   readonly changes: readonly EndpointChange[];
-}
-
-export function prevSeqOf({ seq, prevSeq }: EndpointBatch): number {
-  return prevSeq ?? seq - 1;
 }
 
 /**

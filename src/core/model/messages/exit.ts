@@ -54,20 +54,9 @@ export function processExit(status: number | undefined, signal?: string): Descri
 }
 
 /** A worker's last status of a sandbox, or undefined if that was lost. */
-type Reported = { readonly reason: string; readonly exit?: Exit | undefined } | undefined;
+type Reported = { readonly exit?: Exit | undefined } | undefined;
 
-/** Returns the reported exit, or else the one that the text of the reason shows. */
-export const exitOf = (reported: Reported): Exit => reported?.exit ?? exitInReason(reported?.reason ?? '');
-
-/** UPGRADE(0.11): workers of that release report only the reason, so the exit is read from its text. */
-function exitInReason(reason: string): Exit {
-  if (reason.startsWith(FULL_HOST.reason)) return FULL_HOST.exit;
-  if (/^(it used .* memory|its worker was near its memory|SIGKILL, probably out of memory)/.test(reason))
-    return memoryKill(reason).exit;
-  const [, status, signal] = /^(?:exit (\d{1,3})\b|(SIG\w+))/.exec(reason) ?? [];
-  if (status !== undefined) return { cause: 'status', status: Number(status) };
-  return signal === undefined ? { cause: 'unknown' } : { cause: 'signal', signal };
-}
+export const exitOf = (reported: Reported): Exit => reported?.exit ?? { cause: 'unknown' };
 
 export const isFullHost = (reported: Reported): boolean => exitOf(reported).cause === 'full-host';
 

@@ -3,7 +3,7 @@
  * so the only way leads through that release.
  */
 import { isOlderRelease, olderReleaseError, type ApiClient } from '../../../api/client/client.ts';
-import { isBatonError, type BatonError } from '../../../lib/errors.ts';
+import type { BatonError } from '../../../lib/errors.ts';
 import { ClusterLink } from '../cluster-link.ts';
 import { rootClient } from '../setup/founding.ts';
 import { manifestOf } from './package-copy.ts';
@@ -36,10 +36,11 @@ export async function demandRecentCluster(paths: HostPaths, record: HostRecord):
 }
 
 /**
- * UPGRADE(0.11): a client without an API token cannot read versions. But that release added this call, so an
- * older replica reports that it lacks the call, and any other that the token is missing.
+ * UPGRADE(0.12): a client without an API token cannot read versions. But that release added this call, so an
+ * older replica reports that it lacks the call, and any other that the token is missing. No preview has an
+ * empty name, so the call changes nothing even where it needs no token.
  */
 export async function demandRecentReplica(client: ApiClient): Promise<void> {
-  const outcome = await client.call('beginCommand', { isDeployment: false }).catch((error: unknown) => error);
-  if (isBatonError(outcome, 'unsupported')) throw olderHostError('the cluster');
+  if (await client.lacksCall('closePreview', { name: '', requestId: '' }))
+    throw olderHostError('the cluster');
 }

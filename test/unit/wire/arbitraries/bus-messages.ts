@@ -153,9 +153,11 @@ const change: Arbitrary<EndpointChange> = fc.oneof(
   fc.record({ kind: fc.constant('owner' as const), revision, owner: fc.option(owner, { nil: undefined }) }),
 );
 
-export const endpointBatch: Arbitrary<EndpointBatch> = fc
-  .tuple(fc.record({ fence, seq: uint64, changes: few(change) }), fc.boolean())
-  .map(([batch, skips]) => (skips && batch.seq >= 2 ? { ...batch, prevSeq: batch.seq - 2 } : batch));
+export const endpointBatch: Arbitrary<EndpointBatch> = fc.record({
+  fence,
+  seq: uint64,
+  changes: few(change),
+});
 
 export const endpointSnapshot: Arbitrary<EndpointSnapshot> = fc.record({
   fence,

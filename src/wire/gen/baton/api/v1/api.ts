@@ -494,8 +494,6 @@ export interface FunctionDocument_ProcessesEntry {
 }
 
 export interface BeginCommandRequest {
-  /** After an upgrade, the replicas store the order from the first deployment on. */
-  readonly isDeployment: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -7083,14 +7081,11 @@ export const FunctionDocument_ProcessesEntry: MessageFns<FunctionDocument_Proces
 };
 
 function createBaseBeginCommandRequest(): BeginCommandRequest {
-  return { isDeployment: false, _unknownFields: {} };
+  return { _unknownFields: {} };
 }
 
 export const BeginCommandRequest: MessageFns<BeginCommandRequest> = {
   encode(message: BeginCommandRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.isDeployment !== false) {
-      writer.uint32(8).bool(message.isDeployment);
-    }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
         const tag = parseInt(key, 10);
@@ -7115,14 +7110,6 @@ export const BeginCommandRequest: MessageFns<BeginCommandRequest> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.isDeployment = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
