@@ -73,11 +73,13 @@ export async function openBackup(path: string): Promise<OpenedBackup> {
 }
 
 /** The hash covers request ids, so these are fixed, as in the scripts that wrote the fixtures. */
-export function restoredHash({ entries }: OpenedBackup): string {
+export function restoredState({ entries }: OpenedBackup): MetadataState {
   const state = new MetadataState();
   for (const entry of entries) {
     const index = state.appliedIndex + 1;
     state.apply(index, { ...entry, requestId: { base: 0, nonce: `${index}` } });
   }
-  return state.hash();
+  return state;
 }
+
+export const restoredHash = (backup: OpenedBackup): string => restoredState(backup).hash();

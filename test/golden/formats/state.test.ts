@@ -14,6 +14,7 @@ import { FORMAT_5 } from '../../fixtures/format-5/written.ts';
 import { FORMAT_6 } from '../../fixtures/format-6/written.ts';
 import { FORMAT_7 } from '../../fixtures/format-7/written.ts';
 import { FORMAT_11 } from '../../fixtures/format-11/written.ts';
+import { FORMAT_12 } from '../../fixtures/format-12/written.ts';
 import { FORMATS, WITH_VOLUME } from '../../fixtures/formats/all.ts';
 import { isPreview } from '../../fixtures/formats/written.ts';
 import { openBackup, openLog, restoredHash } from '../stored.ts';
@@ -115,7 +116,7 @@ describe.each([
       'route-function',
     ],
   },
-  ...WITH_VOLUME.map(({ release, dataDir, reported }) => ({
+  ...WITH_VOLUME.filter((format) => format !== FORMAT_12).map(({ release, dataDir, reported }) => ({
     name: `a local cluster of ${release}`,
     dataDir,
     applied: reported.cluster,
@@ -133,6 +134,28 @@ describe.each([
       'route-function',
     ],
   })),
+  {
+    name: 'a local cluster of 0.12',
+    dataDir: FORMAT_12.dataDir,
+    applied: FORMAT_12.reported.cluster,
+    kinds: [
+      'add-audit',
+      'begin-command',
+      'claim-task',
+      'create-key',
+      'create-token',
+      'delete-function',
+      'delete-preview',
+      'edit-upkeep',
+      'end-release',
+      'note-call-store',
+      'put-function',
+      'put-secrets',
+      'revoke-key',
+      'revoke-token',
+      'route-function',
+    ],
+  },
 ])('the data directory of $name', ({ dataDir, applied, kinds }) => {
   it('has the same state hash after its snapshot and its log', async () => {
     const opened = await openLog(dataDir);
