@@ -1,6 +1,6 @@
 /**
- * Real processes of 0.10 meet this release. Only the processes are replaced, as in static files: no command
- * line checks first.
+ * Real processes of the release before the last one meet this release. Only the processes are replaced, as in
+ * static files: no command line checks first.
  */
 import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,13 +8,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { LAST_RELEASE, previousProgram, REFUSED_RELEASE } from '../../cluster/testbed/previous-release.ts';
 import { batonProgram } from '../../src/hosting/package-root.ts';
 import { http, TestCluster, until, type ClusterView } from './harness.ts';
 
 const WAIT_MS = 60_000;
 const TEST_MS = 300_000;
-const REFUSAL = 'runs a release before 0.11, which cannot work with baton';
+const REFUSAL = `runs a release before ${LAST_RELEASE.name}, which cannot work with baton`;
 
 interface Status {
   readonly storedVersion?: string;
@@ -86,11 +86,11 @@ async function goBack(...ids: string[]): Promise<void> {
     WAIT_MS,
   );
   const stored = await until('a leader', async () => (await statusAt(0))?.storedVersion, WAIT_MS);
-  expect(stored).toBe('0.10');
+  expect(stored).toBe(REFUSED_RELEASE.name);
 }
 
 beforeAll(async () => {
-  older = previousProgram('0.10');
+  older = previousProgram(REFUSED_RELEASE);
   cluster.view = await run<ClusterView>(older, 'up', '--detach');
   writeFileSync(join(cluster.dir, 'handler.mjs'), `export default { fetch: () => new Response('ok') };`);
   await deploy(older, 'first');

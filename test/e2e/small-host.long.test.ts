@@ -8,7 +8,7 @@ import { Agent, get } from 'node:https';
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
-import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { LAST_RELEASE, previousProgram } from '../../cluster/testbed/previous-release.ts';
 import { tlsDirectory } from '../../src/hosting/host/paths.ts';
 import { batonProgram } from '../../src/hosting/package-root.ts';
 import { limits } from '../../src/lib/limits.ts';
@@ -244,7 +244,7 @@ describe.runIf(canIsolate && canMakeSmallMachine).each([
 it.runIf(canIsolate && canMakeSmallMachine)(
   'an idle host needs at most 1.05 times the memory of the last release',
   async () => {
-    const programs = [batonProgram(), previousProgram('0.11')];
+    const programs = [batonProgram(), previousProgram(LAST_RELEASE)];
     const hosts = new TestHosts();
     const both = programs.map((program, index) => {
       const cgroup = new MemoryCgroup(`${basename(hosts.dir)}-${index}`, 1_024);

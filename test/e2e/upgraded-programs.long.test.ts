@@ -1,16 +1,13 @@
 /**
- * Deploys awkward programs with a real build of the last release, takes the changelog's upgrade step, and
- * upgrades the cluster. Their responses, variables, arguments, files, signals, processes and restarts must
- * stay the same: as stored, deployed again, and deployed under a new name. The two intended differences are
- * the stand-ins of package managers, and the project file that an artifact no longer has.
+ * Deploys awkward programs with a real build of the last release, and upgrades the cluster. Their responses,
+ * variables, arguments, files, signals, processes and restarts must stay the same: as stored, deployed again,
+ * and deployed under a new name.
  */
-import { execFile, execFileSync } from 'node:child_process';
-import { readFileSync, realpathSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { batonProgram, packageRoot } from '../../src/hosting/package-root.ts';
-import { previousProgram } from '../../cluster/testbed/previous-release.ts';
+import { batonProgram } from '../../src/hosting/package-root.ts';
+import { LAST_RELEASE, previousProgram } from '../../cluster/testbed/previous-release.ts';
 import type { Sandbox } from '../../src/api/client/client.ts';
 import {
   AWKWARD_PROGRAMS,
@@ -28,11 +25,6 @@ const SCALES_TO_ZERO = ['--set', 'stableWindowMs=2000', '--set', 'scaleToZeroGra
 const VARIES = /^(?:PORT|BATON_(?:FUNCTION|SANDBOX|GENERATION|REVISION|URL|WORKER_LIFE))$/;
 /** Without jails, paths contain the function's artifact, or the place where baton is installed. */
 const INSTALLED = /[\da-f]{64}[.\da-f]*|[^:]*\/dist\/processes/g;
-const STAND_INS = /[^:]*\/package-managers:/;
-
-// Both releases must run the same Python. In the jails of 0.11, pyenv skips a version that is a link.
-const python = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' });
-process.env['PATH'] = [dirname(realpathSync(python.trim())), process.env['PATH']].join(delimiter);
 
 type Facts = Readonly<Record<string, string>>;
 
@@ -95,38 +87,14 @@ async function observe(cluster: TestCluster, name: string, { files }: AwkwardPro
   };
 }
 
-/** Observes a function on this release, where only a Node project's PATH gains the stand-ins. */
-async function observeUpgraded(cluster: TestCluster, name: string, program: AwkwardProgram): Promise<Facts> {
-  const { $PATH: path = '', ...others } = await observe(cluster, name, program);
-  expect.soft(STAND_INS.test(path), `the stand-ins of ${name}`).toBe('package.json' in program.files);
-  return { ...others, $PATH: path.replace(STAND_INS, '') };
-}
-
-/** A deployment of this release leaves `baton.yaml` out. */
-function withoutProjectFile({ tree = '', times = '', ...others }: Facts): Facts {
-  const entry = /\('baton\.yaml', [^)]*\), /;
-  return { ...others, tree: tree.replace(entry, ''), times: times.replace(entry, '') };
-}
-
-/** Runs the changelog's command that lists the functions with older defaults. */
-async function withOlderDefaults(program: string, { dir }: TestCluster): Promise<string[]> {
-  const changelog = readFileSync(join(packageRoot(), 'CHANGELOG.md'), 'utf8');
-  const [line] = /baton get functions --json \| jq .*\.defaults .*/.exec(changelog) ?? [];
-  expect(line).toBeDefined();
-  const script = `baton() { "$NODE" "$PROGRAM" "$@"; }; ${line}`;
-  const env = { ...process.env, NODE: process.execPath, PROGRAM: program, BATON_DIR: dir };
-  const { stdout } = await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { env });
-  return stdout.split('\n').filter((name) => name !== '');
-}
-
 it.for([
   ['auto', AWKWARD_PROGRAMS],
   ['none', UNJAILED_PROGRAMS],
 ] as const)(
-  'programs of 0.11 behave as before, with isolation %s',
+  'programs of the last release behave as before, with isolation %s',
   { timeout: 1_500_000 },
   async ([isolation, all]) => {
-    const previous = previousProgram('0.11');
+    const previous = previousProgram(LAST_RELEASE);
     const cluster = new TestCluster();
     const folder = new Folder();
     onTestFinished(() => cluster.close().finally(() => folder.remove()), WAIT_MS);
@@ -141,16 +109,10 @@ it.for([
 
     const size = ['--replicas', '1', '--data-planes', '1', '--workers', '1', '--isolation', isolation];
     cluster.view = JSON.parse(await run(previous, 'up', '--detach', '--json', ...size)) as ClusterView;
-    await forEach(programs, async ([name, { files, olderDefaults }]) => {
+    await forEach(programs, async ([name, { files }]) => {
       for (const [file, text] of Object.entries(files)) folder.write({ [`${name}/${file}`]: text });
-      await deploy(previous, name, ...(olderDefaults === undefined ? [] : ['--defaults', olderDefaults]));
+      await deploy(previous, name);
     });
-
-    const listed = await withOlderDefaults(previous, cluster);
-    const older = programs.filter(([, { olderDefaults }]) => olderDefaults !== undefined);
-    expect(new Set(listed)).toEqual(new Set(older.map(([name]) => name)));
-    await forEach(listed, (name) => deploy(previous, name, '--defaults', 'latest'));
-    expect(await withOlderDefaults(previous, cluster)).toEqual([]);
 
     const baselines = new Map<string, Facts>();
     await forEach(programs, async ([name, program]) => {
@@ -165,18 +127,17 @@ it.for([
 
     await forEach(programs, async ([name, program]) => {
       const stored = baselines.get(name) ?? {};
-      expect.soft(await observeUpgraded(cluster, name, program), `${name}, as stored`).toEqual(stored);
+      expect.soft(await observe(cluster, name, program), `${name}, as stored`).toEqual(stored);
 
-      const deployed = withoutProjectFile(stored);
-      const revisions = (await revisionsOf(name)) + ('baton.yaml' in program.files ? 1 : 0);
+      const revisions = await revisionsOf(name);
       await deploy(batonProgram(), name);
       expect.soft(await revisionsOf(name), `the revisions of ${name}`).toBe(revisions);
-      expect.soft(await observeUpgraded(cluster, name, program), `${name}, deployed again`).toEqual(deployed);
+      expect.soft(await observe(cluster, name, program), `${name}, deployed again`).toEqual(stored);
 
       await deploy(batonProgram(), name, '--name', `new-${name}`);
       expect
-        .soft(await observeUpgraded(cluster, `new-${name}`, program), `${name}, under a new name`)
-        .toEqual(deployed);
+        .soft(await observe(cluster, `new-${name}`, program), `${name}, under a new name`)
+        .toEqual(stored);
     });
   },
 );

@@ -6,12 +6,14 @@ import { eventually, step, words, type Shell } from '../steps.ts';
 import { removeProject, withoutBuild } from './engine.ts';
 import { startJailedWorker } from './jailed-worker.ts';
 
-/** The manual's variant without jails. A later step starts a worker with jails by itself. */
-const INSTALL = replaced(
-  replaced(withoutBuild(block('Compose')), '--isolation jail', '--isolation none'),
-  ':deploy/compose.jails.yaml',
-  '',
-);
+/** Turns a manual's installation into its variant without jails, which need privileged containers. */
+export function withoutJails(commands: string): string {
+  const generated = replaced(commands, '--isolation jail', '--isolation none');
+  return replaced(generated, ':deploy/compose.jails.yaml', '');
+}
+
+/** A later step starts a worker with jails by itself. */
+const INSTALL = withoutJails(withoutBuild(block('Compose')));
 const HELLO = /"hello, world"/g;
 
 /** Deploys `hello`, and calls each URL that the command prints. */

@@ -1,4 +1,4 @@
-/** A deployment of 0.11 is upgraded, maintained and damaged, under load. */
+/** A deployment of the last release is upgraded, maintained and damaged, under load. */
 import assert from 'node:assert/strict';
 import { PORTS } from '../../../src/hosting/deployment/site.ts';
 import { block, blocksIn } from '../../setup/manual.ts';
@@ -7,16 +7,16 @@ import { deployAndCall, list, showsCertificate, untilWhole } from '../operator.t
 import { RemoteLoad } from '../load.ts';
 import { eventually, step, type Shell } from '../steps.ts';
 import { removeProject, withoutBuild, type Engine } from './engine.ts';
-import { callPrintedUrls } from './installs.ts';
+import { callPrintedUrls, withoutJails } from './installs.ts';
 
 const SERVICES = ['n1', 'n2', 'n3', 'r1', 'r2', 'r3', 'dp1', 'dp2', 'w1', 'w2'];
 const PUBLISHED = '127.0.0.1:8081,127.0.0.1:8082';
 const UP = 'docker compose up -d --wait';
 
 export async function upgradeAndOperate({ network, operator, previous }: Engine): Promise<void> {
-  await step('the manual of 0.11 installs it', async () => {
+  await step('the manual of the last release installs it', async () => {
     const [text = ''] = blocksIn(await previous(`cat ${PREVIOUS_MANUAL}`), 'Compose', 'sh');
-    await previous(withoutBuild(text));
+    await previous(withoutJails(withoutBuild(text)));
     await untilWhole(previous, 2);
     await previous('cp -a .baton /checkout');
   });

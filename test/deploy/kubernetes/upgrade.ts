@@ -1,4 +1,4 @@
-/** Installs 0.11 by its own manual, and upgrades it with the files that it generated. */
+/** Installs the last release by its own manual, and upgrades it with the files that it generated. */
 import assert from 'node:assert/strict';
 import { block, blocksIn, replaced } from '../../setup/manual.ts';
 import { PREVIOUS_MANUAL } from '../hosts.ts';
@@ -8,10 +8,10 @@ import { connect, untilHealthy } from './checks.ts';
 import type { Cluster } from './cluster.ts';
 
 export function installPrevious(previous: Shell): Promise<void> {
-  return step('0.11 is installed by its manual', async () => {
+  return step('the last release is installed by its manual', async () => {
     const [commands = ''] = blocksIn(await previous(`cat ${PREVIOUS_MANUAL}`), 'Kubernetes', 'sh sh sh');
-    // A later operation raises this bound.
-    await previous(replaced(commands, 'generate kubernetes', '$& --workers 2'));
+    // The operations run without jails, and one of them raises the bound of workers.
+    await previous(replaced(commands, '--isolation jail', '--isolation none --workers 2'));
     await connect(previous);
   });
 }
@@ -22,7 +22,7 @@ export async function startLoad({ control }: Cluster, operator: Shell): Promise<
 }
 
 export function upgrade(operator: Shell, load: RemoteLoad): Promise<void> {
-  return load.without('0.11 is upgraded', async () => {
+  return load.without('the last release is upgraded', async () => {
     await operator(`cp -a /previous/.baton .\n${block('Upgrade Kubernetes')}`);
     const { replicas, dataPlanes, workers } = await untilHealthy(operator);
     const version = await operator('node -p "require(\'./package.json\').version"');
