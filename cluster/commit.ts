@@ -5,21 +5,21 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { packageRoot } from '../src/hosting/package-root.ts';
 
-/** The results of the long tests. Their runner writes it, which does not change the code. */
-export const PASSES_FILE = 'test/release/passes.json';
-
-/** Files that can change a run's result. */
+/** Folders and files in which a new file can change a run's result. */
 const SOURCES = [
-  ...['src', 'cluster', 'chaos', 'test', 'deploy', 'proto', 'examples'],
+  ...['src', 'cluster', 'chaos', 'test', 'bench', 'dashboard', 'deploy', 'proto', 'examples'],
   ...['package.json', 'package-lock.json', 'tsconfig.json'],
 ];
 /**
- * Files that no resumable run executes. Tests do run benchmarks, and the commands of the guides and the
- * README.
+ * All files but those that no resumable run executes. Tests do run benchmarks, and the commands of the guides
+ * and the README.
  */
-const OTHERS = ['docs/internals', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', PASSES_FILE].map(
-  (path) => `:(top,exclude)${path}`,
-);
+const EXECUTED = [
+  ':(top)',
+  ...['docs/internals', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md'].map(
+    (path) => `:(top,exclude)${path}`,
+  ),
+];
 
 const COMMIT = /^[0-9a-f]{7,64}$/;
 const CONTENT = /-[0-9a-f]{12}$/;
@@ -29,27 +29,35 @@ const CONTENT = /-[0-9a-f]{12}$/;
  * "unknown-1f2e3d4c5b6a" where there is no checkout.
  */
 export function describeCommit(root: string = packageRoot()): string {
-  let commit = 'unknown';
   try {
-    commit = git('-C', root, 'describe', '--always', '--exclude', '*').trim();
-    const paths = [':(top)', `:(top,exclude)${PASSES_FILE}`];
-    if (git('-C', root, 'status', '--porcelain', '--untracked-files=no', '--', ...paths) !== '')
-      commit += '-dirty';
+    const commit = git('-C', root, 'describe', '--always', '--exclude', '*').trim();
+    const changed = git('-C', root, 'diff', '--name-only', '--no-renames', '-z', 'HEAD', '--', ...EXECUTED);
+    const added = git('-C', root, 'ls-files', '--others', '--exclude-standard', '-z', '--', ...SOURCES);
+    const files = `${changed}${added}`.split('\0').slice(0, -1);
+    return files.length === 0 ? commit : `${commit}-dirty-${digestOfFiles(root, files)}`;
   } catch {
     // There is no checkout, or no git.
+    return `unknown-${digestOf(root)}`;
   }
-  return COMMIT.test(commit) ? commit : `${commit}-${digestOf(root)}`;
 }
 
-/** A hash of all files that can change a run's result. */
+/** A hash of the sources, which needs no git. */
 export function digestOf(root: string = packageRoot()): string {
-  const hash = createHash('sha256');
   const files = SOURCES.flatMap((source) => filesBelow(join(root, source)));
-  for (const file of files.filter((one) => !one.startsWith(join(root, PASSES_FILE))).sort())
-    hash
-      .update(`${relative(root, file)}\0`)
-      .update(readFileSync(file))
-      .update('\0');
+  return digestOfFiles(
+    root,
+    files.map((file) => relative(root, file)),
+  );
+}
+
+/** @param files relative to `root`. One that was deleted counts by its name */
+function digestOfFiles(root: string, files: readonly string[]): string {
+  const hash = createHash('sha256');
+  for (const file of files.toSorted()) {
+    hash.update(`${file}\0`);
+    if (statSync(join(root, file), { throwIfNoEntry: false })?.isFile() === true)
+      hash.update(readFileSync(join(root, file))).update('\0');
+  }
   return hash.digest('hex').slice(0, 12);
 }
 
@@ -77,41 +85,9 @@ export function isSameCode(one: string, other: string, checkout: string = '.'): 
   return same;
 }
 
-/** Whether `commit` is `first`, HEAD or a commit between them. Uncommitted code is none of these. */
-export function isBetween(first: string, commit: string, checkout: string): boolean {
-  return isAncestor(first, commit, checkout) && isAncestor(commit, 'HEAD', checkout);
-}
-
-/** False for the description of uncommitted code. */
-export function isCommit(described: string): boolean {
-  return COMMIT.test(described);
-}
-
-/**
- * Such as "2 commits, 3 files changed, 10 insertions(+)", without files that no run executes. Empty: none, or
- * the commit is unknown here.
- */
-export function changesSince(commit: string, checkout: string): string {
-  if (!isAncestor(commit, 'HEAD', checkout)) return '';
-  const range = [`${commit}..HEAD`, '--', ':(top)', ...OTHERS];
-  const files = git('-C', checkout, 'diff', '--shortstat', ...range).trim();
-  const commits = git('-C', checkout, 'rev-list', '--count', ...range).trim();
-  return files === '' ? '' : `${commits} ${commits === '1' ? 'commit' : 'commits'}, ${files}`;
-}
-
-function isAncestor(earlier: string, later: string, checkout: string): boolean {
-  try {
-    git('-C', checkout, 'merge-base', '--is-ancestor', '--end-of-options', earlier, later);
-    return true;
-  } catch {
-    // It is not, or this checkout lacks one of them.
-    return false;
-  }
-}
-
 function hasSameFiles(one: string, other: string, checkout: string): boolean {
   try {
-    git('-C', checkout, 'diff', '--quiet', '--end-of-options', one, other, '--', ':(top)', ...OTHERS);
+    git('-C', checkout, 'diff', '--quiet', '--end-of-options', one, other, '--', ...EXECUTED);
     return true;
   } catch {
     // They differ, or this checkout lacks one of them.

@@ -1,5 +1,6 @@
 # The parts of .ci/run, side by side, and npm audit. With CI=true, `.ci/run system` fails on a machine without jails.
-# Each night, the long tier runs in shards with a new seed, which it prints. The README's commands also run on macOS, which may fail.
+# Each night, the long tier runs in shards with a new seed, which it prints, and so do the deployment tests.
+# The README's commands also run on macOS, which may fail.
 name: CI
 
 on:
@@ -69,13 +70,37 @@ jobs:
       - name: Choose and print a new seed
         run: echo "SEED=$((GITHUB_RUN_NUMBER * 1000))" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
       - run: sudo env "PATH=$PATH" CI=true bash .ci/run long --seed "$SEED" --shard ${{ matrix.shard }}/${{ strategy.job-total }}
-      # Unpacked into .test-results, they count for npm run release:check.
+      # Unpacked into .test-results, npm run test:long -- --failed repeats their failures with the same seed.
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
         with:
           name: test-results-${{ matrix.shard }}
           path: .test-results
           include-hidden-files: true
+
+  deploy:
+    name: deployment tests, shard ${{ matrix.shard }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          cache: npm
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo apt-get update && sudo apt-get install -y debootstrap debian-archive-keyring qemu-system-x86 pebble chromium libnss3-tools
+      - run: npm ci
+      - run: sudo env "PATH=$PATH" CI=true npm run test:deploy -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
 
   # The commands of the README. macOS is untested, so a failure blocks nothing.
   macos:

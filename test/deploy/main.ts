@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { removeCgroupsScript } from '../../cluster/testbed/hosts/cgroup.ts';
 import { Flags } from '../setup/flags.ts';
 import { PartResults, type Outcome } from '../setup/part-results.ts';
-import { PART_FLAGS, Parts } from '../setup/parts.ts';
+import { interruption, PART_FLAGS, Parts } from '../setup/parts.ts';
 import { HELP } from './help.ts';
 import { NEEDED_PROGRAMS } from './needed-programs.ts';
 import { changedSysctls, readSysctls } from './sysctls.ts';
@@ -42,13 +42,11 @@ for (const part of chosen) {
     flags.refuse(`${part} needs namespaces — run it as root on Linux, or give --only schemas`);
 }
 
-const interrupted = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupted.abort());
-process.stdout.on('error', () => interrupted.abort());
+const interrupted = interruption();
 // /tmp may be in memory, and refuse device files.
 const folder = mkdtempSync('/var/tmp/baton-deploy-');
 try {
-  if (!(await parts.run(chosen, runPart, interrupted.signal))) process.exitCode = 1;
+  if (!(await parts.run(chosen, runPart, interrupted))) process.exitCode = 1;
 } finally {
   if (process.platform === 'linux') succeeds(removeCgroupsScript(basename(folder)));
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
@@ -63,9 +61,9 @@ async function runPart(part: string): Promise<Outcome> {
   const child = spawn(program, args, { stdio: 'inherit', detached: true });
   // Its whole group: a command that went on would make the folder again.
   const end = (): void => void succeeds(`kill -9 -${child.pid}`);
-  interrupted.signal.addEventListener('abort', end);
+  interrupted.addEventListener('abort', end);
   await once(child, 'exit');
-  interrupted.signal.removeEventListener('abort', end);
+  interrupted.removeEventListener('abort', end);
   end();
   const changed = changedSysctls(sysctls);
   for (const line of changed) process.stderr.write(`${line}\n`);

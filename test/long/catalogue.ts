@@ -23,12 +23,9 @@ import { join } from 'node:path';
 import { scenarios } from '../../chaos/scenarios/index.ts';
 import { packageRoot } from '../../src/hosting/package-root.ts';
 import { mutants } from '../mutants/catalogue.ts';
+import type { Command } from './command.ts';
 
 const SUFFIX = '.long.test.ts';
-
-/** The arguments of `vitest run`, or those of `npm run`. */
-export type Command =
-  { readonly vitest: readonly string[] } | { readonly script: readonly string[]; readonly takesSeed?: true };
 
 /** By name, in the order of a run. */
 export function longParts(): ReadonlyMap<string, Command> {

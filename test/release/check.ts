@@ -1,38 +1,40 @@
+/** The rules of `npm run release:check`: every part passes on the present sources, and skips no test. */
+import type { Outcome, PartResults } from '../setup/part-results.ts';
+import { Parts } from '../setup/parts.ts';
+
+export interface ReleaseCheck {
+  readonly all: readonly string[];
+  /** The parts that decide the result. */
+  readonly chosen: readonly string[];
+  readonly results: PartResults;
+  readonly runPart: (part: string) => Promise<Outcome>;
+  readonly print: (text: string) => void;
+}
+
 /**
- * `npm run release:check -- [--since COMMIT]`: lists the parts of test:long and test:deploy, with their last
- * results and the changes since then. Exit code 1: a part has not passed on this code, nor since the
- * version's candidate (candidate.json).
+ * Runs the chosen parts that have not passed on the present sources.
+ * @returns whether they have all passed on the sources that the checkout has at the end
  */
-import { changesSince, isCommit } from '../../cluster/commit.ts';
-import { packageRoot } from '../../src/hosting/package-root.ts';
-import { NEEDED_PROGRAMS } from '../deploy/needed-programs.ts';
-import { longParts } from '../long/catalogue.ts';
-import { Flags } from '../setup/flags.ts';
-import { PartResults } from '../setup/part-results.ts';
-import { PART_FLAGS, Parts } from '../setup/parts.ts';
+export async function checkRelease(check: ReleaseCheck, interrupted: AbortSignal): Promise<boolean> {
+  const { all, chosen, results, runPart, print } = check;
+  const runWithoutSkips = async (part: string): Promise<Outcome> => {
+    const outcome = await runPart(part);
+    if (outcome.state !== 'skipped' && (outcome.skippedTests ?? 0) === 0) return outcome;
+    print(`${part} skipped tests — install their programs, which npm run test:long -- --help lists\n`);
+    return { ...outcome, state: 'FAILED' };
+  };
+  const first = results.commit();
+  const open = results.missing(chosen);
+  if (open.length > 0) await new Parts(all, results, print).run(open, runWithoutSkips, interrupted);
 
-const TIERS = { long: [...longParts().keys()], deploy: Object.keys(NEEDED_PROGRAMS) };
-
-const flags = new Flags('release:check');
-const { since } = flags.parse({ since: PART_FLAGS.since });
-const print = (text: string): void => void process.stdout.write(text);
-
-for (const [tier, all] of Object.entries(TIERS)) {
-  const results = new PartResults(tier);
-  const parts = new Parts(all, results, print);
-  const missing = parts.choose({ missing: true, since }, flags);
-  const first = since ?? results.candidate();
-  const code = first === undefined ? `on ${results.commit()}` : `since ${first}`;
-  print(`test:${tier}: ${all.length - missing.length} of ${all.length} parts have passed ${code}\n`);
-  const changes = first === undefined ? '' : changesSince(first, packageRoot());
-  if (changes !== '') print(`Changed since ${first}: ${changes}. Repeat the parts that this can affect.\n`);
-  if (!isCommit(results.commit())) print('The checkout also has uncommitted changes.\n');
-  parts.list(all.filter((part) => !missing.includes(part)));
-  if (missing.length === 0) continue;
-  print('Missing:\n');
-  parts.list(missing);
+  const missing = results.missing(all);
+  const passed = all.filter((part) => !missing.includes(part));
+  const seconds = passed.reduce((sum, part) => sum + (results.read(part)?.seconds ?? 0), 0);
+  const last = results.commit();
+  if (last !== first && missing.length > 0)
+    print(`The checkout has changed since the run began on ${first}.\n`);
   print(
-    `Run these with: npm run test:${tier} -- --missing${since === undefined ? '' : ` --since ${since}`}\n\n`,
+    `release:check: ${passed.length} of ${all.length} parts have passed on ${last}, in ${Math.round(seconds / 60)} min\n`,
   );
-  process.exitCode = 1;
+  return !chosen.some((part) => missing.includes(part));
 }

@@ -1,6 +1,6 @@
 /** Selects and runs the parts of a long test command. */
 import type { Flags } from './flags.ts';
-import { CANDIDATE_FILE, type Outcome, type PartResults } from './part-results.ts';
+import type { Outcome, PartResults } from './part-results.ts';
 
 export const PART_FLAGS = {
   list: { type: 'boolean' },
@@ -8,23 +8,28 @@ export const PART_FLAGS = {
   shard: { type: 'string' },
   failed: { type: 'boolean' },
   missing: { type: 'boolean' },
-  since: { type: 'string' },
 } as const;
 
 export const PART_FLAGS_HELP = `  --list            lists the parts, with their last results
   --only PART,…     runs these parts or groups, such as chaos,e2e/upgrade
   --shard I/N       runs every Nth part, from part I on
   --failed          runs the parts that failed, or have no result after Ctrl-C
-  --missing         runs the parts that have not passed on this code, nor since the version's candidate
-                    (test/release/candidate.json). A part that skipped all its tests has not passed
-  --since COMMIT    with --missing: accepts the passes from this commit on`;
+  --missing         runs the parts that have not passed on this code. A part that skipped all its tests has
+                    not passed`;
 
 interface Choice {
   readonly only?: string | undefined;
   readonly shard?: string | undefined;
   readonly failed?: boolean | undefined;
   readonly missing?: boolean | undefined;
-  readonly since?: string | undefined;
+}
+
+/** Aborts at Ctrl-C, and when the output is closed, as by `| head`. */
+export function interruption(): AbortSignal {
+  const interrupted = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupted.abort());
+  process.stdout.on('error', () => interrupted.abort());
+  return interrupted.signal;
 }
 
 export class Parts {
@@ -39,25 +44,14 @@ export class Parts {
   }
 
   /** Shards are divided before results are read, so a resumed shard keeps its parts. */
-  choose({ only, shard, failed, missing, since }: Choice, flags: Flags): readonly string[] {
+  choose({ only, shard, failed, missing }: Choice, flags: Flags): readonly string[] {
     if (failed === true && missing === true)
       flags.refuse(
         '--failed: cannot be combined with --missing — use --missing, which includes failed parts',
       );
-    if (since !== undefined && missing !== true) flags.refuse('--since: needs --missing — add that flag');
-    if (since !== undefined && !this.#results.isInHistory(since))
-      flags.refuse(
-        `--since: ${JSON.stringify(since)} is not in the history of HEAD — name an earlier commit`,
-      );
-    const candidate = missing === true && since === undefined ? this.#results.candidate() : undefined;
-    if (candidate !== undefined && !this.#results.isInHistory(candidate))
-      flags.refuse(
-        `${CANDIDATE_FILE}: ${JSON.stringify(candidate)} is not in the history of HEAD — run git fetch --unshallow, or correct the file`,
-      );
-    flags.refusing(() => this.#results.checkPasses());
     const named = only === undefined ? this.#all : this.#named(only.split(','), flags);
     const own = shard === undefined ? named : shardOf(named, shard, flags);
-    if (missing === true) return this.#results.missing(own, since);
+    if (missing === true) return this.#results.missing(own);
     if (failed !== true) return own;
     if (own.every((part) => this.#results.read(part) === undefined))
       flags.refuse('--failed: these parts have not run in this checkout — omit the flag');
@@ -93,7 +87,7 @@ export class Parts {
     // An interruption must not erase a pass, not even one of an earlier commit.
     for (const part of parts)
       if (this.#results.read(part)?.state !== 'passed')
-        await this.#results.write(part, { state: 'unfinished', seed: this.#results.openSeed(part) }, first);
+        this.#results.write(part, { state: 'unfinished', seed: this.#results.openSeed(part) }, first);
     const passed = new Set<string>();
     for (const [index, part] of parts.entries()) {
       if (signal.aborted) break;
@@ -103,7 +97,7 @@ export class Parts {
       const outcome = await runPart(part);
       if (signal.aborted) break;
       const seconds = Math.round((performance.now() - beganMs) / 1_000);
-      await this.#results.write(part, { ...outcome, seconds }, commit);
+      this.#results.write(part, { ...outcome, seconds }, commit);
       if (outcome.state === 'passed') passed.add(part);
       this.list([part]);
     }

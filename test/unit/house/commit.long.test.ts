@@ -46,6 +46,19 @@ it('those of the same content, where it is in no commit', () => {
   expect(isSameCode(changed, committed, checkout)).toBe(false);
 });
 
+it('none after an uncommitted file of any kind has changed, or a source was added or deleted', () => {
+  const seen = new Set([describeCommit(checkout)]);
+  for (const file of ['README.md', 'docs/operate/hosts.md', 'src/new.ts']) {
+    writeFileSync(join(checkout, file), 'changed');
+    seen.add(describeCommit(checkout));
+  }
+  rmSync(join(checkout, 'chaos/b.ts'));
+  seen.add(describeCommit(checkout));
+  expect(seen.size).toBe(5);
+  writeFileSync(join(checkout, 'CHANGELOG.md'), 'changed');
+  expect(seen).toContain(describeCommit(checkout));
+});
+
 it('those of the same content, where there is no checkout', () => {
   const unpacked = mkdtempSync(join(tmpdir(), 'baton-unpacked-'));
   try {

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { PASSES_FILE } from '../../../cluster/commit.ts';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { checkRelease } from '../../release/check.ts';
 import { Flags } from '../../setup/flags.ts';
 import { PartResults, type Outcome } from '../../setup/part-results.ts';
 import { Parts } from '../../setup/parts.ts';
@@ -76,8 +76,6 @@ it.each([
   [{ shard: '2' }, '--shard: "2" is not a shard'],
   [{ failed: true }, '--failed: these parts have not run'],
   [{ failed: true, missing: true }, '--failed: cannot be combined with --missing'],
-  [{ since: 'HEAD' }, '--since: needs --missing'],
-  [{ since: 'abcdef0', missing: true }, '--since: "abcdef0" is not in the history'],
 ])('refuses %j', (choice, message) => {
   expect(() => chosen(choice)).toThrow(message);
 });
@@ -117,87 +115,10 @@ it('a pass outlasts a change of the changelog, but no change of the code', async
   expect(chosen({ missing: true })).toEqual(ALL);
 });
 
-it('--since accepts the passes from a commit on, but none of uncommitted code', async () => {
-  await run(['logic']);
-  const candidate = repository.commit('src/a.ts', '2');
-  await run(['chaos/kill']);
-  writeFileSync(join(checkout, 'src/a.ts'), 'experiment');
-  await run(['chaos/kill-all']);
-  repository.commit('src/a.ts', '3');
-  await run(['chaos/pause']);
-  expect(chosen({ missing: true, since: candidate })).toEqual(['logic', 'chaos/kill-all']);
-});
-
-it('accepts the passes from a version’s candidate on, until the next version begins', async () => {
-  await run(['logic']);
-  const commit = repository.commit('package.json', '{ "version": "0.1.0" }');
-  await run(ALL.slice(1));
-  repository.commit('test/release/candidate.json', JSON.stringify({ version: '0.1.0', commit }));
-  repository.commit('src/a.ts', 'a fix');
-  expect(chosen({ missing: true })).toEqual(['logic']);
-  expect(chosen({ missing: true, since: 'HEAD' })).toEqual(ALL);
-  repository.commit('package.json', '{ "version": "0.2.0" }');
-  expect(chosen({ missing: true })).toEqual(ALL);
-});
-
-it('refuses a candidate that the history lacks, as in a shallow clone', () => {
-  repository.commit('package.json', '{ "version": "0.1.0" }');
-  repository.commit('test/release/candidate.json', '{ "version": "0.1.0", "commit": "abcdef12" }');
-  expect(() => chosen({ missing: true })).toThrow(
-    /"abcdef12" is not in the history .* git fetch --unshallow/,
-  );
-  expect(chosen({})).toEqual(ALL);
-});
-
-it.for(['<<<<<<< HEAD', '{"it/logic": {}}', '{"it/logic": {"commit": "HEAD", "node": "24", "at": "2027"}}'])(
-  'refuses the passes %s before it runs a part',
-  (text) => {
-    repository.commit(PASSES_FILE, text);
-    expect(() => chosen({})).toThrow(`cannot read ${PASSES_FILE} — resolve its merge conflict`);
-  },
-);
-
-/** Commits the runner's file, and continues in a clone. */
-function cloneWithPasses(): void {
-  repository.git('add', PASSES_FILE);
-  repository.git('commit', '-qm', 'results');
-  const clone = mkdtempSync(join(tmpdir(), 'baton-parts-'));
-  repository.git('clone', '-q', '.', clone);
-  rmSync(checkout, { recursive: true });
-  checkout = clone;
-  repository = repositoryIn(clone);
-}
-
-it('a fresh clone has the passes, and adds its own without making the code dirty', async () => {
-  await run(ALL.slice(0, 2));
-  cloneWithPasses();
-  expect(chosen({ missing: true })).toEqual(ALL.slice(2));
-  await run(ALL.slice(2));
-  cloneWithPasses();
-  expect(chosen({ missing: true })).toEqual([]);
-});
-
-it('a failure removes a pass from the repository, and a run of uncommitted code changes nothing there', async () => {
-  await run(ALL);
-  await run(['logic'], { logic: 'FAILED' });
-  writeFileSync(join(checkout, 'src/a.ts'), 'experiment');
-  await run(ALL, { 'chaos/kill': 'FAILED' });
-  cloneWithPasses();
-  expect(chosen({ missing: true })).toEqual(['logic']);
-});
-
 it('keeps the seed of a failure for the next run, also across an interruption', async () => {
   await start().run(['chaos/pause'], async () => ({ state: 'FAILED', seed: 7 }), NEVER);
   await interruptedRun();
   expect(new PartResults('it', checkout).openSeed('chaos/pause')).toBe(7);
-});
-
-it('shows how much has changed since a result', async () => {
-  await run(['logic']);
-  repository.commit('src/b.ts', '1\n2\n');
-  cloneWithPasses();
-  start().list(['logic']);
-  expect(printed).toContain('; since then 1 commit, 1 file changed, 2 insertions(+)\n');
 });
 
 it('--list prints the last result of each part, with its commit and Node', async () => {
@@ -210,4 +131,69 @@ it('--list prints the last result of each part, with its commit and Node', async
     'chaos/kill-all  not run',
     '',
   ]);
+});
+
+describe('release:check', () => {
+  let ran: string[];
+
+  /** Parts without an outcome pass. */
+  function check(
+    outcomeOf: (part: string) => Outcome | void = () => undefined,
+    parts: readonly string[] = ALL,
+    signal: AbortSignal = NEVER,
+  ): Promise<boolean> {
+    ran = [];
+    printed = '';
+    const runPart = async (part: string): Promise<Outcome> => {
+      ran.push(part);
+      return outcomeOf(part) ?? { state: 'passed' };
+    };
+    const results = new PartResults('release', checkout);
+    return checkRelease(
+      { all: ALL, chosen: parts, results, runPart, print: (text) => (printed += text) },
+      signal,
+    );
+  }
+
+  it('runs every part, and names the commit', async () => {
+    expect([await check(), ran]).toEqual([true, ALL]);
+    expect(printed).toContain(`release:check: 4 of 4 parts have passed on ${first}, in 0 min\n`);
+  });
+
+  it.for<Outcome>([{ state: 'FAILED' }, { state: 'skipped' }, { state: 'passed', skippedTests: 1 }])(
+    'fails for %j, and then repeats only that part',
+    async (outcome) => {
+      expect([await check((part) => (part === 'logic' ? outcome : undefined)), ran]).toEqual([false, ALL]);
+      expect([await check(), ran]).toEqual([true, ['logic']]);
+    },
+  );
+
+  it('fails after an interruption, and resumes', async () => {
+    const interruption = new AbortController();
+    const interrupt = (part: string): void => (part === 'chaos/kill' ? interruption.abort() : undefined);
+    expect(await check(interrupt, ALL, interruption.signal)).toBe(false);
+    expect([await check(), ran]).toEqual([true, ALL.slice(1)]);
+  });
+
+  it.for<[string, () => unknown]>([
+    ['a commit', () => repository.commit('src/a.ts', '2')],
+    ['an edit', () => writeFileSync(join(checkout, 'src/a.ts'), '2')],
+    ['a new file', () => writeFileSync(join(checkout, 'src/b.ts'), '1')],
+  ])('begins again after %s', async ([, change]) => {
+    await check();
+    change();
+    expect([await check(), ran]).toEqual([true, ALL]);
+  });
+
+  it('fails if the sources change during the run', async () => {
+    expect(await check((part) => void (part === 'chaos/pause' && repository.commit('src/a.ts', '2')))).toBe(
+      false,
+    );
+    expect(printed).toContain(`The checkout has changed since the run began on ${first}.`);
+  });
+
+  it('with --only, shows that other parts are missing', async () => {
+    expect([await check(undefined, ['logic']), ran]).toEqual([true, ['logic']]);
+    expect(printed).toContain('release:check: 1 of 4 parts have passed');
+  });
 });

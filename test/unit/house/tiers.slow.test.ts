@@ -1,16 +1,18 @@
 /** A test command that no tier runs can fail for whole releases without anyone noticing. */
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../../src/hosting/package-root.ts';
 import { longParts } from '../../long/catalogue.ts';
+import type { Command } from '../../long/command.ts';
+import { releaseParts } from '../../release/catalogue.ts';
 
 const read = (file: string): string => readFileSync(join(packageRoot(), file), 'utf8');
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 
 /** Their parts together are the whole command. */
 const DIVIDED = new Set(['sim:mutants', 'chaos']);
-/** `release:check` demands their results. */
+/** These run other scripts or parts of their own, outside the gate. */
 const TIERS = ['test:long', 'test:deploy'];
 
 function withoutTier(names: readonly string[]): string[] {
@@ -29,4 +31,13 @@ it('a tier runs each test script with its default arguments', () => {
 
 it('finds a script that no tier runs', () => {
   expect(withoutTier(['test:recovery', 'test:new', 'format'])).toEqual(['test:new']);
+});
+
+it('each part of release:check runs a script that exists, or tests that exist', () => {
+  const tests = globSync('test/**/*.test.ts', { cwd: packageRoot() });
+  const exists = (command: Command): boolean =>
+    'script' in command
+      ? Object.hasOwn(scripts, command.script[0] ?? '')
+      : tests.some((file) => file.includes(command.vitest.at(-1) ?? '\0'));
+  expect([...releaseParts()].filter(([, command]) => !exists(command))).toEqual([]);
 });
