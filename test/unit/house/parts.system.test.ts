@@ -186,9 +186,10 @@ describe('release:check', () => {
   });
 
   it('fails if the sources change during the run', async () => {
-    expect(await check((part) => void (part === 'chaos/pause' && repository.commit('src/a.ts', '2')))).toBe(
-      false,
-    );
+    const commitAtEnd = (part: string): void => {
+      if (part === 'chaos/pause') repository.commit('src/a.ts', '2');
+    };
+    expect(await check(commitAtEnd)).toBe(false);
     expect(printed).toContain(`The checkout has changed since the run began on ${first}.`);
   });
 
