@@ -53,6 +53,7 @@ it('a local cluster is refused while it runs, and serves its functions after dow
     ['token', 'create', 'ci', '--role', 'view'],
     ['up', '--detach', '--workers', '2'],
     ['start', 'r3'],
+    ['dashboard', '--no-open'],
   ])
     expectRefusal(await cluster.baton(...command), 'the cluster', BOTH_WAYS);
   expect(await state()).toEqual(before);

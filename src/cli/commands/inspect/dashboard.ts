@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { isOlderRelease, olderReleaseError } from '../../../api/client/client.ts';
 import type { Context } from '../../context.ts';
 import { usage, wholeNumber } from '../../arguments/flags.ts';
 import type { UserCommand } from '../../user-command.ts';
@@ -38,7 +39,8 @@ async function serve(context: Context, { port = 0, open }: DashboardFlags): Prom
   const { startDashboardProxy } = await import('../../../api/dashboard/proxy.ts');
   await context.withClient(async (client) => {
     // Reports a wrong address, token or certificate in the terminal. It needs no leader.
-    await client.call('getReplica', {});
+    const { version } = await client.call('getReplica', {});
+    if (isOlderRelease(version)) throw olderReleaseError('the cluster');
     const { url, close } = await startDashboardProxy(client, port);
     const stopped = new Promise((resolve) => {
       for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, resolve);
