@@ -76,6 +76,7 @@ function routedRevision(
     number,
     routing: spec.routing,
     isProgram: spec.sandbox.runtime !== 'javascript',
+    // UPGRADE(0.12): false is sent too. Without the field, its data planes report an older leader.
     subscribersFollow: keepsStateInMemory(spec),
     ...(startWaitMs !== undefined && { startWaitMs }),
     ...routeProtectionOf(spec.sandbox, settings),
