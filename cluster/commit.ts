@@ -85,6 +85,11 @@ export function isSameCode(one: string, other: string, checkout: string = '.'): 
   return same;
 }
 
+/** False for the description of uncommitted code. */
+export function isCommit(described: string): boolean {
+  return COMMIT.test(described);
+}
+
 function hasSameFiles(one: string, other: string, checkout: string): boolean {
   try {
     git('-C', checkout, 'diff', '--quiet', '--end-of-options', one, other, '--', ...EXECUTED);

@@ -14,19 +14,27 @@ interface VitestReport {
   readonly numPassedTests: number;
 }
 
-export async function runCommand(command: Command, interrupted: AbortSignal): Promise<Outcome> {
-  if ('vitest' in command) return runVitest(command.vitest, interrupted);
-  return { state: (await runNpm(['run', ...command.script], interrupted)) ? 'passed' : 'FAILED' };
+export async function runCommand(
+  command: Command,
+  interrupted: AbortSignal,
+  checkout?: string,
+): Promise<Outcome> {
+  if ('vitest' in command) return runVitest(command.vitest, interrupted, checkout);
+  return { state: (await runNpm(['run', ...command.script], interrupted, checkout)) ? 'passed' : 'FAILED' };
 }
 
 /** Vitest also succeeds if it skips every test, as it does on a machine that lacks their programs. */
-async function runVitest(args: readonly string[], interrupted: AbortSignal): Promise<Outcome> {
+async function runVitest(
+  args: readonly string[],
+  interrupted: AbortSignal,
+  checkout?: string,
+): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), 'baton-long-'));
   const report = join(folder, 'report.json');
   try {
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
     const vitest = ['exec', '--', 'vitest', 'run', ...reporters, ...args];
-    if (!(await runNpm(vitest, interrupted))) return { state: 'FAILED' };
+    if (!(await runNpm(vitest, interrupted, checkout))) return { state: 'FAILED' };
     const { numTotalTests, numPassedTests } = JSON.parse(readFileSync(report, 'utf8')) as VitestReport;
     return { state: numPassedTests > 0 ? 'passed' : 'skipped', skippedTests: numTotalTests - numPassedTests };
   } finally {

@@ -16,10 +16,14 @@ const MARK = 'BATON_TEST_PART';
 const STOP = { everyMs: 100, timeoutMs: 30_000 };
 
 /** @param args of npm @returns whether it exited with 0 */
-export async function runNpm(args: readonly string[], interrupted: AbortSignal): Promise<boolean> {
+export async function runNpm(
+  args: readonly string[],
+  interrupted: AbortSignal,
+  cwd: string = packageRoot(),
+): Promise<boolean> {
   const mark = randomUUID();
   const child = spawn('npm', ['--silent', ...args], {
-    cwd: packageRoot(),
+    cwd,
     env: { ...process.env, [MARK]: mark },
     stdio: ['ignore', 'inherit', 'inherit'],
     detached: true,

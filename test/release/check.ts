@@ -11,10 +11,7 @@ export interface ReleaseCheck {
   readonly print: (text: string) => void;
 }
 
-/**
- * Runs the chosen parts that have not passed on the present sources.
- * @returns whether they have all passed on the sources that the checkout has at the end
- */
+/** Runs the chosen parts that have not passed on these sources. @returns whether they have all passed now */
 export async function checkRelease(check: ReleaseCheck, interrupted: AbortSignal): Promise<boolean> {
   const { all, chosen, results, runPart, print } = check;
   const runWithoutSkips = async (part: string): Promise<Outcome> => {
@@ -23,18 +20,14 @@ export async function checkRelease(check: ReleaseCheck, interrupted: AbortSignal
     print(`${part} skipped tests — install their programs, which npm run test:long -- --help lists\n`);
     return { ...outcome, state: 'FAILED' };
   };
-  const first = results.commit();
   const open = results.missing(chosen);
   if (open.length > 0) await new Parts(all, results, print).run(open, runWithoutSkips, interrupted);
 
   const missing = results.missing(all);
   const passed = all.filter((part) => !missing.includes(part));
   const seconds = passed.reduce((sum, part) => sum + (results.read(part)?.seconds ?? 0), 0);
-  const last = results.commit();
-  if (last !== first && missing.length > 0)
-    print(`The checkout has changed since the run began on ${first}.\n`);
   print(
-    `release:check: ${passed.length} of ${all.length} parts have passed on ${last}, in ${Math.round(seconds / 60)} min\n`,
+    `release:check: ${passed.length} of ${all.length} parts have passed on ${results.commit()}, in ${Math.round(seconds / 60)} min\n`,
   );
   return !chosen.some((part) => missing.includes(part));
 }

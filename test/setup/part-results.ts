@@ -27,12 +27,16 @@ export interface Result extends Outcome {
 
 export class PartResults {
   readonly #checkout: string;
-  readonly #tier: string;
+  readonly #folder: string;
 
-  /** @param tier names the folder of the results */
-  constructor(tier: string, checkout: string = packageRoot()) {
+  /**
+   * @param tier names the folder of the results
+   * @param checkout has the code that is tested
+   * @param home the checkout that keeps the results
+   */
+  constructor(tier: string, checkout: string = packageRoot(), home: string = checkout) {
     this.#checkout = checkout;
-    this.#tier = tier;
+    this.#folder = join(home, '.test-results', tier);
   }
 
   /** The code in the checkout now. */
@@ -63,12 +67,13 @@ export class PartResults {
     renameSync(`${file}.new`, file);
   }
 
-  /** The parts that have not passed on the present code. */
+  /** The parts that have not passed on the present code, with this Node. */
   missing(parts: readonly string[]): readonly string[] {
     const present = this.commit();
     return parts.filter((part) => {
       const result = this.read(part);
-      return result?.state !== 'passed' || !isSameCode(result.commit, present, this.#checkout);
+      if (result?.state !== 'passed' || result.node !== process.versions.node) return true;
+      return !isSameCode(result.commit, present, this.#checkout);
     });
   }
 
@@ -81,7 +86,7 @@ export class PartResults {
   }
 
   #fileOf(part: string): string {
-    return join(this.#checkout, '.test-results', this.#tier, `${part}.json`);
+    return join(this.#folder, `${part}.json`);
   }
 }
 

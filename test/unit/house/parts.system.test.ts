@@ -1,9 +1,10 @@
 /** How test:long, test:deploy and release:check select parts, and which results count. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { checkRelease } from '../../release/check.ts';
+import { cloneOf } from '../../release/clone.ts';
 import { Flags } from '../../setup/flags.ts';
 import { PartResults, type Outcome } from '../../setup/part-results.ts';
 import { Parts } from '../../setup/parts.ts';
@@ -137,7 +138,7 @@ describe('release:check', () => {
   let ran: string[];
 
   /** Parts without an outcome pass. */
-  function check(
+  async function check(
     outcomeOf: (part: string) => Outcome | void = () => undefined,
     parts: readonly string[] = ALL,
     signal: AbortSignal = NEVER,
@@ -148,8 +149,9 @@ describe('release:check', () => {
       ran.push(part);
       return outcomeOf(part) ?? { state: 'passed' };
     };
-    const results = new PartResults('release', checkout);
-    return checkRelease(
+    using clone = cloneOf(checkout);
+    const results = new PartResults('release', clone.path, checkout);
+    return await checkRelease(
       { all: ALL, chosen: parts, results, runPart, print: (text) => (printed += text) },
       signal,
     );
@@ -175,22 +177,36 @@ describe('release:check', () => {
     expect([await check(), ran]).toEqual([true, ALL.slice(1)]);
   });
 
-  it.for<[string, () => unknown]>([
-    ['a commit', () => repository.commit('src/a.ts', '2')],
-    ['an edit', () => writeFileSync(join(checkout, 'src/a.ts'), '2')],
-    ['a new file', () => writeFileSync(join(checkout, 'src/b.ts'), '1')],
-  ])('begins again after %s', async ([, change]) => {
+  it('begins again after a commit of the sources, but not of the changelog', async () => {
     await check();
-    change();
+    repository.commit('CHANGELOG.md', 'text');
+    expect([await check(), ran]).toEqual([true, []]);
+    repository.commit('src/a.ts', '2');
     expect([await check(), ran]).toEqual([true, ALL]);
   });
 
-  it('fails if the sources change during the run', async () => {
-    const commitAtEnd = (part: string): void => {
-      if (part === 'chaos/pause') repository.commit('src/a.ts', '2');
-    };
-    expect(await check(commitAtEnd)).toBe(false);
-    expect(printed).toContain(`The checkout has changed since the run began on ${first}.`);
+  it('repeats a part that passed with another Node', async () => {
+    await check();
+    const file = join(checkout, '.test-results/release/logic.json');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(process.versions.node, '25.0.0'));
+    expect([await check(), ran]).toEqual([true, ['logic']]);
+  });
+
+  it('counts its passes for the commit on which it began', async () => {
+    await check((part) => void repository.commit('src/a.ts', part));
+    expect(printed).toContain(`4 of 4 parts have passed on ${first}`);
+    expect([await check(), ran]).toEqual([true, ALL]);
+  });
+
+  it('has only the files of the present commit in its clone, and removes that', () => {
+    repository.commit('src/a.ts', '2');
+    repository.git('checkout', '-q', '--detach', first);
+    writeFileSync(join(checkout, 'leftover.js'), '');
+    const clone = cloneOf(checkout);
+    expect(readdirSync(clone.path).sort()).toEqual(['.git', 'src']);
+    expect(readFileSync(join(clone.path, 'src/a.ts'), 'utf8')).toBe('1');
+    clone[Symbol.dispose]();
+    expect(existsSync(clone.path)).toBe(false);
   });
 
   it('with --only, shows that other parts are missing', async () => {
