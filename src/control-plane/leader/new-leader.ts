@@ -39,6 +39,7 @@ export function newLeader(
       followTimeoutMs: FOLLOW_TIMEOUT_MS,
       placement: config.placement,
       secretsStampOf: (name) => state.tables.secrets.stampOf(name),
+      isRollback: (name) => state.tables.order.of(name, 'traffic')?.choice.kind === 'rollback',
       quotas: state.tables.quotas.list(),
       // These are the URLs of the replicas from which workers fetch artifacts.
       get artifactSources() {

@@ -65,6 +65,8 @@ export interface LeaderOptions {
    * function has any.
    */
   readonly secretsStampOf?: (name: FunctionName) => number;
+  /** Whether a rollback is the latest command that has chosen the function's traffic. Undefined: never. */
+  readonly isRollback?: (name: FunctionName) => boolean;
   /** The quotas at the start of the term. `quotaChanged` applies later changes. */
   readonly quotas?: readonly Quota[];
 }
