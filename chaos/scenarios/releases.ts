@@ -12,7 +12,7 @@
  *
  * The check `res` ignores the workers' ports.
  */
-import { explain } from '../../src/lib/errors.ts';
+import { explain, isBatonError } from '../../src/lib/errors.ts';
 import type { Prng } from '../../src/lib/prng.ts';
 import { pick } from '../draw.ts';
 import { Extent } from '../extent.ts';
@@ -85,8 +85,13 @@ async function deployTwice(play: Play, client: ReleaseClient, random: Prng, firs
     client.deploy({ number: first + 1, ticks: 1 + random.below(4), isWatched: true }),
     kill(),
   ]);
-  for (const result of results) if (result.status === 'rejected') throw result.reason;
+  for (const result of results)
+    if (result.status === 'rejected' && !isOvertaken(result.reason)) throw result.reason;
 }
+
+/** Of two deployments at once, the one that began first may be refused. */
+const isOvertaken = (error: unknown): boolean =>
+  isBatonError(error, 'conflict') && error.fields['overtakenBy'] !== undefined;
 
 /** Without jails, the command outlives its worker until that starts again. */
 async function loseWorker(play: Play, client: ReleaseClient, number: number): Promise<Verdict> {

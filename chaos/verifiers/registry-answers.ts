@@ -33,6 +33,7 @@ export function attemptOf(error: unknown): Attempt | undefined {
   // A registration whose artifact is missing is refused with the same code, and names the field.
   if (code === 'not-found' && fields['path'] === undefined)
     return { kind: 'done', output: { kind: 'absent' } };
+  if (code === 'conflict' && fields['overtakenBy'] !== undefined) return { kind: 'refused', code };
   if (code === 'conflict' && typeof fields['generation'] === 'number')
     return { kind: 'done', output: { kind: 'conflict', generation: fields['generation'] } };
   if ((code === 'not-found' && fields['path'] === 'artifact') || code === 'no-capacity')

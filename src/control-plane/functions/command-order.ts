@@ -34,14 +34,22 @@ export class CommandOrder {
   readonly #replica: Pick<Replica, 'driver' | 'term' | 'commit'>;
   readonly #clock: Clock;
   #begun = 0;
+  /** The place of the last deployment without `begunAt`: the index of the entry that followed its arrival. */
+  #arrivedAt = 0;
 
   constructor(replica: Pick<Replica, 'driver' | 'term' | 'commit'>, clock: Clock) {
     this.#replica = replica;
     this.#clock = clock;
   }
 
-  /** Commits an entry that changes nothing, and returns its index as the command's `begunAt`. */
+  /** Returns a command's `begunAt`, which is after the places of all commands that have begun. */
   async begin(by: ApiToken): Promise<number | undefined> {
+    if (this.#arrivedAt > this.#replica.driver().state.appliedIndex) await this.advance(by);
+    return this.advance(by);
+  }
+
+  /** Commits an entry that changes nothing, and returns its index. */
+  async advance(by: ApiToken): Promise<number | undefined> {
     const { term } = this.#replica.term().fence;
     const driver = this.#replica.driver();
     const requestId = { base: driver.state.appliedIndex, nonce: `begin.${term}.${++this.#begun}` };
@@ -56,11 +64,12 @@ export class CommandOrder {
 
   /**
    * Returns the order of a request. Call it when the request arrives, because a request without `begunAt` or
-   * `startedAt` counts as begun at that moment, after all applied commands. A request without `begunAt` is
-   * never refused as overtaken.
+   * `startedAt` counts as begun at that moment, after all applied commands. Of those, only a deployment
+   * can be overtaken: the others are proposed at once.
    */
   of(kind: ChoiceKind, { begunAt, startedAt, author, stated = [] }: Placed, by: ApiToken): Order {
     const arrival = this.#replica.driver().state.appliedIndex + 1;
+    if (kind === 'deployment' && begunAt === undefined) this.#arrivedAt = arrival;
     return {
       choice: {
         // The place is capped, because an index in the future, as from a log that was replaced since, would
@@ -71,7 +80,7 @@ export class CommandOrder {
         commit: commitText(author ?? {}),
         wallMs: Math.floor(this.#clock.wall()),
       },
-      isRefusable: begunAt !== undefined,
+      isRefusable: begunAt !== undefined || kind === 'deployment',
       stated,
     };
   }
@@ -90,7 +99,7 @@ export class CommandOrder {
 
 /**
  * Returns the values that a deployment chooses even without changing them. There are none if a client without
- * a place in the order sets `ifGeneration`, or sends back a function's description that it has read from the
+ * `begunAt` sets `ifGeneration`, or sends back a function's description that it has read from the
  * cluster.
  */
 export function statedByDeployment(request: PutRequest): ValueName[] {
@@ -104,7 +113,7 @@ export function statedByDeployment(request: PutRequest): ValueName[] {
 /**
  * Returns the values that a change of routes chooses even without changing them. A client may merely send
  * back the shares of traffic that it has read, and that looks like a choice. So they count only if the
- * command has a place in the order, or is a rollback.
+ * command has `begunAt`, or is a rollback.
  */
 export function statedByRoute({ routes, begunAt, isRollback }: RouteRequest): ValueName[] {
   return routes !== 'keep' && (begunAt !== undefined || isRollback) ? ['traffic'] : [];
@@ -113,17 +122,18 @@ export function statedByRoute({ routes, begunAt, isRollback }: RouteRequest): Va
 /**
  * Checks that a command's choice of traffic still stands. If its revision did not start, an earlier command
  * may have replaced that choice. A client that repeats the command after a failover must then get an error.
+ * A request without `begunAt` is not checked, because its repetition has another place.
  * @param generation the function's generation (its count of changes) after the command
  * @throws BatonError `conflict`
  */
 export function demandStillChosen(
   state: MetadataState,
-  name: FunctionName,
+  { name, begunAt }: Pick<PutRequest, 'name' | 'begunAt'>,
   order: Order,
   generation: number,
 ): void {
   const latest = state.tables.order.of(name, 'traffic');
-  if (!order.isRefusable || latest === undefined) return;
+  if (begunAt === undefined || latest === undefined) return;
   if (latest.choice.begunAt >= order.choice.begunAt || latest.generation <= generation) return;
   throw new BatonError(
     'conflict',

@@ -19,16 +19,13 @@ import type { Leadership } from '../leader/leadership.ts';
 import { FOLLOW_TIMEOUT_MS } from '../leader/new-leader.ts';
 import type { LeaderService } from '../leader/service.ts';
 import { inTurn } from '../tasks/start-once.ts';
+import { CommandWait, ROOM_WAIT_MS } from './command-wait.ts';
 import { replacedError, roomError } from './room-error.ts';
 
 /** The interval of the polls for sandboxes that no live data plane waits for. */
 const POLL_MS = 100;
 const RETRY_MS = 1_000;
-/**
- * How long a command waits for a revision that lacks room or fails to start. A last attempt may add to it.
- */
-const ROOM_WAIT_MS = 10_000;
-/** How long a command waits while the last sandbox exits, or a start has only just begun. */
+/** How long a command waits for a start that decides which code serves next. */
 const URGENT_WAIT_MS = 45_000;
 
 /**
@@ -108,10 +105,10 @@ export class RouteSettler implements LeaderService {
    * @throws BatonError `timeout` if a revision gets no room, or does not start
    */
   async untilServing(uid: FunctionUid, specIndex: number, mustStart: boolean): Promise<Laggards> {
-    const { leader, ports, raft } = this.#term;
-    let sinceMs = ports.clock.now();
+    const { leader, raft } = this.#term;
     const own = raft.state.byUid(uid);
     if (own === undefined || isSettled(own, specIndex)) return this.untilFollowed(uid, specIndex);
+    const waited = new CommandWait(this.#term, own.name);
     if (own.specIndex === specIndex)
       await inTurn(this.#term, (nowMs) => leader.retryRollout(uid, mustStart, nowMs)).catch(
         (cause: unknown) => Promise.reject(unconfirmed(own.name, cause)),
@@ -120,15 +117,11 @@ export class RouteSettler implements LeaderService {
       const laggards = await this.untilFollowed(uid, specIndex);
       const record = raft.state.byUid(uid);
       if (this.#term.isOver || record === undefined || isSettled(record, specIndex)) return laggards;
-      const isCurrent = areSameRoutes(record.routes, own.routes);
-      // While the new revision waits for an old sandbox to finish its work, the command's own wait starts
-      // over. That work has its own time limit. If the command succeeded now, the function would lose its
-      // fallback before any start.
-      if (isCurrent && leader.heldBy(record) !== undefined) sinceMs = ports.clock.now();
-      const waitedMs = ports.clock.now() - sinceMs;
-      if (isCurrent) {
+      const waitedMs = waited.elapsedMs();
+      if (areSameRoutes(record.routes, own.routes)) {
         const wait = leader.roomWait(record);
-        if (wait === undefined || waitedMs >= patienceOf(wait)) {
+        // If the command succeeded during a handover, the function would lose its fallback before any start.
+        if (wait === undefined ? !waited.isHandingOver() : waitedMs >= patienceOf(wait)) {
           if (wait?.kind === 'down') await this.#storeFailure(record);
           if (wait !== undefined && wait.kind !== 'coming') throw roomError(record.name, wait);
           if (await this.#confirm(record)) return laggards;
