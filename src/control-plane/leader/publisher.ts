@@ -235,7 +235,7 @@ export class Publisher implements LeaderService {
       starting: starting.length === 0 ? undefined : { revisions: starting },
       // UPGRADE(0.12): an empty list is sent too. Without one, a data plane of that release shortens the
       // grace period of streams with `stopFirst`.
-      overdue: { sandboxes: leader.overdueSandboxes() },
+      overdue: leader.overdueSandboxes(),
       complete: leader.isReconstructed,
       http: self.http,
       grpc: self.grpc,

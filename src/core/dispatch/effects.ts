@@ -38,6 +38,11 @@ export type DispatchEffect<T> =
    * resources that its sandbox occupies. The effect may occur more than once for a ticket.
    */
   | { readonly kind: 'break-off'; readonly ticket: Ticket<T> }
+  /**
+   * End this exchange at once, and route its request again. It is safe and has no response yet, and its
+   * sandbox must exit before the next one starts. The effect may occur more than once for a ticket.
+   */
+  | { readonly kind: 'take-back'; readonly ticket: Ticket<T> }
   /** The queue has begun or grown. Report it to the leader, which may start a sandbox. */
   | { readonly kind: 'demand'; readonly revision: RevisionId }
   /** An endpoint that the leader has taken out of service has no more requests in flight. */

@@ -302,7 +302,7 @@ export class FunctionTable implements ReplicatedTable<Command, Snapshot> {
         return this.#settle(current, afterOutcome(current, command.outcome), index);
       if (command.finished !== undefined)
         return this.#amend(current, withFinished(current, command.finished), index);
-      const record = reroute(current, command, index);
+      const record = reroute(current, command, index, clusterVersion);
       if (typeof record === 'number') return { outcome: { kind: 'no-revision', number: record } };
       // Only a split is checked: a return to one revision and the verdict on a canary must always be
       // possible.

@@ -4,7 +4,7 @@
  * writes these headers, and peer-reception.ts in the owner reads them. A token that all data planes share
  * authenticates the request.
  */
-import { CURRENT_VERSION } from '../../core/model/capabilities.ts';
+import { CAPABILITIES, CURRENT_VERSION } from '../../core/model/capabilities.ts';
 import { compareFence, type Fence } from '../../core/model/fence.ts';
 import { versionOfSettings, type FunctionSettings } from '../../core/model/functions/settings.ts';
 import { revisionId, type RevisionId } from '../../lib/ids.ts';
@@ -30,6 +30,8 @@ export interface Hop {
   readonly followsRoutes?: boolean;
 }
 
+/** Comes with the owner's error `not-owner` if it has taken the request back from a stopping sandbox. */
+export const TAKEN_BACK_HEADER = 'x-baton-taken-back';
 const TOKEN = 'x-baton-peer-token';
 const HOP = 'x-baton-hop';
 const FOLLOWS = 'x-baton-follows-routes';
@@ -53,6 +55,11 @@ export function hopHeaders(hop: Hop, token: string): [string, string][] {
  */
 export function senderKnows(headers: HeaderList, settings: FunctionSettings | undefined): boolean {
   return settings === undefined || Number(headerOf(headers, SETTINGS) ?? 0) >= versionOfSettings(settings);
+}
+
+/** UPGRADE(0.12): whether the sender would fail a request that is taken back, instead of routing it again. */
+export function failsTakenBack(headers: HeaderList): boolean {
+  return Number(headerOf(headers, SETTINGS) ?? 0) < CAPABILITIES.takenBackRequests;
 }
 
 export function hasPeerToken(headers: HeaderList, token: string): boolean {

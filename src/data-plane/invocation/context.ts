@@ -81,6 +81,8 @@ export interface OpenRequest {
    * up.
    */
   breakOff(ticket: Ticket<OpenRequest>): void;
+  /** Ends the attempts of a safe request without a response, and has it routed again with a new wait. */
+  takeBack(ticket: Ticket<OpenRequest>): void;
   /** Passes an event of an attempt to the request's state machine. */
   step(event: AttemptEvent): void;
 }

@@ -58,6 +58,8 @@ export interface InvocationOptions {
    * forwarded once more.
    */
   readonly isRerouted?: boolean;
+  /** UPGRADE(0.12): whether the request must not be taken back from its sandbox, because of its sender. */
+  readonly staysHere?: boolean;
   /**
    * The caller's identity. It is undefined for an anonymous caller, and if a peer has already put it into the
    * headers.
@@ -67,6 +69,7 @@ export interface InvocationOptions {
   /**
    * Is called instead of a response if the request must be routed again. That happens if its revision was
    * deleted or lost its traffic while the request was queued, or lacks a file that a browser has asked for.
+   * It also happens if the request was taken back from a stopping sandbox.
    */
   readonly onRerouted: () => void;
   /**

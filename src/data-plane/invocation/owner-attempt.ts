@@ -9,7 +9,7 @@ import type { Ticket } from '../../core/dispatch/ticket.ts';
 import type { RevisionOwner } from '../../core/model/sandbox.ts';
 import { AFFINITY_HEADER } from '../http/affinity.ts';
 import { headerOf } from '../http/headers.ts';
-import { hopHeaders } from '../http/peer-hop.ts';
+import { hopHeaders, TAKEN_BACK_HEADER } from '../http/peer-hop.ts';
 import { timingWish } from '../http/server-timing.ts';
 import { REPORT_HEADER } from '../requests/owner-report.ts';
 import { Attempt } from './attempt.ts';
@@ -39,12 +39,15 @@ export class OwnerAttempt extends Attempt {
 
   /**
    * Treats the error `not-owner`, by which the other data plane denies that it owns the revision, as a failed
-   * attempt. The request can then be retried if its body can be read again.
+   * attempt. The request can then be retried if its body can be read again. One that the owner has taken
+   * back from its sandbox begins anew.
    */
   protected override responded(response: Response): void {
     const error = headerOf(response.headers, 'x-baton-error');
     if (error !== 'not-owner') return super.responded(response, error !== undefined);
     response.body.cancel();
+    if (headerOf(response.headers, TAKEN_BACK_HEADER) !== undefined)
+      return this.invocation.takeBack(this.ticket);
     this.report(error, this.invocation.body?.rewind() === false ? 'body' : 'nothing');
   }
 

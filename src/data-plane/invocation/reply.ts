@@ -13,6 +13,7 @@ import type { Clock } from '../../ports/system.ts';
 import { BODY_FAILURES, respondError, type ErrorReason } from '../http/answers.ts';
 import { DISCARD } from '../http/file-times.ts';
 import { addCacheRule, headerOf, isUnchangedFile, responseHeaders } from '../http/headers.ts';
+import { TAKEN_BACK_HEADER } from '../http/peer-hop.ts';
 import { restorePrefix } from '../http/restore-prefix.ts';
 import { serverTiming, wantsTiming } from '../http/server-timing.ts';
 import type { DataPlaneMetrics } from '../monitoring/metrics.ts';
@@ -106,11 +107,11 @@ export class Reply {
     this.#stream.interrupt(this.#options.request.isGrpc === true ? GRPC_CUT : new Error(CUT));
   }
 
-  fail(reason: ErrorReason, message?: string): void {
+  fail(reason: ErrorReason, message?: string, headers?: HeaderList): void {
     if (this.#answered) return;
     this.#answered = true;
     this.#context.metrics.requests.inc(reason);
-    respondError(this.#options.request, this.#options.callId, reason, message);
+    respondError(this.#options.request, this.#options.callId, reason, message, headers);
   }
 
   /** Handles a caller that has disconnected, or whose body cannot be passed on. */
@@ -126,6 +127,15 @@ export class Reply {
   reroute(): void {
     this.#answered = true;
     this.#options.onRerouted();
+  }
+
+  /**
+   * Has a request that was taken back from its sandbox routed again. If another data plane has forwarded it,
+   * that one does so, because its own timeouts would run on.
+   */
+  handBack(): void {
+    if (this.#options.viaPeer) this.fail('not-owner', undefined, [[TAKEN_BACK_HEADER, '1']]);
+    else if (!this.#answered) this.reroute();
   }
 
   /**

@@ -13,7 +13,15 @@ import { affinityOfHop } from '../http/affinity.ts';
 import { respondText } from '../http/answers.ts';
 import { beginInvocation, deadlineOfRequest, newCallId, refuse } from './arrival.ts';
 import { callerCallId } from '../http/headers.ts';
-import { hasPeerToken, isAhead, isHop, readHop, senderKnows, type Hop } from '../http/peer-hop.ts';
+import {
+  failsTakenBack,
+  hasPeerToken,
+  isAhead,
+  isHop,
+  readHop,
+  senderKnows,
+  type Hop,
+} from '../http/peer-hop.ts';
 import type { ReceptionOptions } from './reception.ts';
 import { ObservedRequest } from '../requests/observed-request.ts';
 import { tableView } from '../tables/table-view.ts';
@@ -89,6 +97,7 @@ export class PeerReception {
       isRerouted,
       deadlineMs: deadlineOfRequest(request, clock),
       viaPeer: true,
+      staysHere: failsTakenBack(request.headers),
       affinity: affinityOfHop(request.headers),
       onRerouted: () => this.#onHop(request, callId, { ...hop, queueMs: leftMs() }),
     };

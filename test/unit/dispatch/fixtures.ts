@@ -181,6 +181,7 @@ export class Bench {
       ahead?: boolean;
       affinity?: string;
       isBackground?: boolean;
+      isRepeatable?: boolean;
     } = {},
   ): Ticket<string> {
     return this.dispatcher.submit(
@@ -192,6 +193,7 @@ export class Bench {
         peerIsAhead: options.ahead ?? false,
         affinity: options.affinity,
         isBackground: options.isBackground ?? false,
+        isRepeatable: options.isRepeatable ?? false,
       },
       this.nowMs,
     );
@@ -221,6 +223,8 @@ function describeEffect(effect: DispatchEffect<string>): string {
       return `${effect.ticket.payload} cut`;
     case 'break-off':
       return `${effect.ticket.payload} broken off`;
+    case 'take-back':
+      return `${effect.ticket.payload} taken back`;
     case 'demand':
       return `demand ${effect.revision}`;
     case 'drained':

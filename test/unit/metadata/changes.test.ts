@@ -5,6 +5,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { returnsToEarlier } from '../../../src/core/metadata/changes.ts';
 import { MetadataState } from '../../../src/core/metadata/metadata-state.ts';
+import { CAPABILITIES, CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
 import type { FunctionRecord } from '../../../src/core/model/function.ts';
 import type { MetadataOutcome, PutFunction, RouteFunction } from '../../../src/core/model/metadata.ts';
 import { functionName, revisionId, type RevisionId } from '../../../src/lib/ids.ts';
@@ -263,6 +264,65 @@ describe('a rollback', () => {
     reroute({ routes: 'back' });
     deploy(3);
     expect([kept(), traffic()]).toEqual([[1, 2, 3], [[3, 100]]]);
+  });
+});
+
+describe('a rollback after a failed start', () => {
+  function deployAt(clusterVersion: number, ...versions: readonly number[]): void {
+    for (const version of versions) {
+      state.apply(state.appliedIndex + 1, { clusterVersion, ...put(FN, { version }) });
+      apply({ ...route(FN, {}), settled: { specIndex: record().specIndex, routes: record().routes } });
+    }
+  }
+  const fail = (): unknown => apply({ ...route(FN, { ifGeneration: record().generation }), outcome: 'failed' });
+  const choose = (routes: Record<number, number>): unknown => apply({ ...route(FN, { routes }), isReversible: true });
+  /** Returns the revisions to which repeated rollbacks lead. */
+  function targets(): number[] {
+    const numbers = [];
+    while (reroute({ routes: 'back' })?.kind === 'put') numbers.push(traffic()[0]?.[0] ?? 0);
+    return numbers;
+  }
+
+  it.each([
+    ['a deployment', () => deploy(9), [3, 2, 1]],
+    ['a change of traffic', () => choose({ 1: 100 }), [3, 2]],
+    ['a return to the revision that serves', () => choose({ 3: 100 }), [2, 1]],
+  ])('skips a failed deployment that %s has replaced', (_, replace, expected) => {
+    deployAt(CURRENT_VERSION, 1, 2, 3);
+    deploy(4);
+    fail();
+    replace();
+    expect(targets()).toEqual(expected);
+  });
+
+  it('returns to the revision that served after a failed rollback', () => {
+    deployAt(CURRENT_VERSION, 1, 2);
+    reroute({ routes: 'back' });
+    fail();
+    deploy(3);
+    expect(targets()).toEqual([2]);
+  });
+
+  it('goes further back if the rollback before it has failed', () => {
+    deployAt(CURRENT_VERSION, 1, 2, 3);
+    reroute({ routes: 'back' });
+    fail();
+    expect(targets()).toEqual([1]);
+  });
+
+  it('does not choose the failed main revision of a split', () => {
+    deployAt(CURRENT_VERSION, 1, 2);
+    choose({ 1: 60, 2: 40 });
+    fail();
+    expect(targets()).toEqual([2]);
+  });
+
+  it('chooses the failed revision in a log of 0.12, which must replay as it was applied', () => {
+    deployAt(CAPABILITIES.servedRollbacks - 1, 1);
+    deploy(2);
+    fail();
+    deploy(3);
+    expect(targets()).toEqual([2, 1]);
   });
 });
 

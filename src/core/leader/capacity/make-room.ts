@@ -10,7 +10,7 @@
  * later.
  */
 import type { Placed } from '../nodes.ts';
-import { want } from '../sandboxes/wanted.ts';
+import { close } from '../sandboxes/closing.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { recentCandidates, servingOf, type ListName } from './candidates.ts';
@@ -50,10 +50,10 @@ export function wantRoom(s: LeaderState, need: Need): void {
   for (const [pool, candidates] of recentCandidates(s, need, 'busy'))
     for (const placed of pool.couldTake(need.request) ? candidates : []) {
       const giver = s.revisions.peek(placed.revision);
-      if (giver === undefined || giver.streams === 0 || s.sandboxes.wanted.has(placed)) continue;
+      if (giver === undefined || giver.streams === 0 || s.sandboxes.closing.has(placed)) continue;
       if (!isLast(s, placed) || RANKS.turn.mostOf(s, giver, need) <= 0) continue;
       edit(placed).roomFor = need.taker?.id;
-      want(s, placed);
+      if (s.writer.has(placed.id)) close(s, placed, 'neighbour');
     }
 }
 

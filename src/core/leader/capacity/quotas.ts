@@ -38,7 +38,7 @@ import { inOrderOfKeeping } from '../placing/spreading.ts';
 import { take } from '../room.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
 import { unmark } from '../sandboxes/marks.ts';
-import { isInGrace } from '../sandboxes/wanted.ts';
+import { servesOn } from '../sandboxes/closing.ts';
 import { isToMove, withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import type { QuotaRow } from '../types.ts';
@@ -170,7 +170,7 @@ function trim(s: LeaderState, quota: QuotaNode): void {
     const resource = quota.exceeded(isProtected ? unchained : rest);
     if (resource === undefined || (awaitsGrace && tier < LAST_TIER)) return;
     if (chained.includes(placed)) continue;
-    if (isProtected && isInGrace(s, placed)) {
+    if (isProtected && servesOn(s, placed)) {
       awaitsGrace = true;
       continue;
     }
@@ -178,7 +178,7 @@ function trim(s: LeaderState, quota: QuotaNode): void {
     take(rest, placed.resources, -1);
     take(unchained, placed.resources, -1);
     const why = `its prefix is above the ${RESOURCE_NAMES[resource]} quota of ${quota.prefix}`;
-    // A function's last sandbox returns to service if a stream keeps it (sandboxes/wanted.ts). The load does
+    // A function's last sandbox returns to service if a stream keeps it (sandboxes/surplus.ts). The load does
     // not decide that, because no report may show the first requests of a new sandbox yet.
     const mayReturn = tier === LAST_TIER && node.percent > 0 && quota.couldTake(placed);
     if (mayReturn) edit(placed).roomFor = node.id;

@@ -5,12 +5,13 @@
  *   TN1  In a full quota, they take turns: a sandbox gives way once it has served for five seconds.
  *   TN2  On full workers, a busy last sandbox stays, because it may have taken minutes to load. One that
  *        would be idle without its streams (idle.ts) stays only for their grace period, which begins when a
- *        taker first waits (sandboxes/wanted.ts).
+ *        taker first waits (sandboxes/closing.ts).
  *   TN3  Room that a function loses by TN2 is only lent, or busy takers would keep it down for ever. The
  *        sandboxes that start on that worker afterwards take turns with its next request. A new leader knows
  *        no such loan.
  */
 import type { Placed, RevisionNode } from '../nodes.ts';
+import { waiterOf } from '../sandboxes/closing.ts';
 import { isPublished } from '../sandboxes/stalled.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -46,7 +47,7 @@ export function takesTurns(s: LeaderState, placed: Placed, { taker, quota }: Nee
   if (taker === undefined || giver === undefined) return false;
   const loan = s.capacity.loans.get(taker.record.uid);
   const isLent = loan?.worker === placed.worker && (placed.readySinceMs ?? s.nowMs) > loan.sinceMs;
-  return isLent || (s.sandboxes.wanted.has(placed) && hasOnlyStreams(giver));
+  return isLent || (waiterOf(s, placed) === 'neighbour' && hasOnlyStreams(giver));
 }
 
 const hasOnlyStreams = ({ load, streams }: RevisionNode): boolean => load <= streams;

@@ -17,7 +17,7 @@
  *   VC4  The part of a size that is only guessed stops no running sandbox, except one that the default grace
  *        period alone keeps. Others may hold sessions, or take minutes to load.
  *   VC5  A last sandbox that serves on for its streams is no victim during their grace period, except for its
- *        own successor (sandboxes/wanted.ts).
+ *        own successor (sandboxes/closing.ts).
  */
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import { workersOfHost } from '../cluster/roster.ts';
@@ -25,7 +25,7 @@ import { release, type Placed, type Pool, type RevisionNode, type WorkerNode } f
 import { holdsSpread } from '../placing/spreading.ts';
 import { take, type Rest } from '../room.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
-import { isInGrace } from '../sandboxes/wanted.ts';
+import { servesOn } from '../sandboxes/closing.ts';
 import type { LeaderState } from '../state.ts';
 import type { ByPool, ListName } from './candidates.ts';
 import { idleSinceMs } from './idle.ts';
@@ -215,7 +215,7 @@ function mayGo(
   const giver = s.revisions.peek(placed.revision);
   if (giver === undefined || !giver.placed.has(placed) || !includes(s, placed, need)) return false;
   if (need.isExempt?.(placed) === true) return false;
-  if (need.predecessors?.includes(placed) !== true && isInGrace(s, placed)) return false;
+  if (need.predecessors?.includes(placed) !== true && servesOn(s, placed)) return false;
   const keepsLast =
     rank !== 'postponed' &&
     rank !== 'lingering' &&

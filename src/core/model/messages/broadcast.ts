@@ -81,7 +81,7 @@ export interface Beacon {
    * The withdrawn sandboxes whose open responses and WebSockets must end now, because other callers wait for
    * their resources.
    */
-  readonly overdue?: { readonly sandboxes: readonly SandboxId[] } | undefined;
+  readonly overdue?: OverdueSandboxes | undefined;
   /** Whether reconstruction has ended, so that snapshots are complete. */
   readonly complete: boolean;
   /** The leader's base URLs. */
@@ -154,4 +154,10 @@ export interface SpecSnapshot {
   readonly voucherKey?: string | undefined;
   /** Only table files name their cluster, and those of earlier releases do not. */
   readonly cluster?: string | undefined;
+}
+
+export interface OverdueSandboxes {
+  readonly sandboxes: readonly SandboxId[];
+  /** Those of them that a rollback replaces. Their requests without a response are cut too. */
+  readonly rolledBack: readonly SandboxId[];
 }

@@ -105,7 +105,7 @@ export interface DataPlaneReport {
   readonly loads: readonly RevisionLoad[];
   /**
    * The endpoints that are to stop and are still in use: those that are withdrawn, scaled down (`isSurplus`),
-   * or whose resources another function waits for (`isWanted`). Such an endpoint that is missing here is not
+   * or closing (`isWanted`, `isClosing`). Such an endpoint that is missing here is not
    * in use, once the data plane has applied its change.
    */
   readonly withdrawing: readonly SandboxUse[];

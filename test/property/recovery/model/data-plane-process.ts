@@ -384,6 +384,7 @@ export class DataPlaneProcess implements ExchangingDataPlane {
       case 'close':
       case 'cut':
       case 'break-off':
+      case 'take-back':
       case 'forget':
         return;
       default:
