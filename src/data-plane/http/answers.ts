@@ -168,6 +168,7 @@ export type ErrorReason =
    * The host of the sandbox, or of the data plane that the request was forwarded to, stopped responding or
    * restarted. If it was only paused or cut off, the request may still take effect later. The message names
    * the worker or data plane.
+   * If it says that the request was cut off, its sandbox had to stop for the next one, as in a rollback.
    * @retry Only if the request is idempotent.
    * @remedy Run `baton status`, and check that host and its network. New requests go to other hosts.
    */

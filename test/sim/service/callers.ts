@@ -114,9 +114,12 @@ export class Callers {
     else job.toMs = this.#cluster.nowMs;
   }
 
-  async sendLong(): Promise<void> {
-    const job: Job = { kind: 'long', attempts: [], ...span(this.#cluster.nowMs, Infinity) };
-    const { body } = await this.#send('POST', `?job=${this.#app.jobs.push(job) - 1}`);
+  async sendLong(kind: 'long' | 'poll'): Promise<void> {
+    const job: Job = { kind, attempts: [], ...span(this.#cluster.nowMs, Infinity) };
+    const { body } = await this.#send(
+      kind === 'poll' ? 'GET' : 'POST',
+      `?job=${this.#app.jobs.push(job) - 1}`,
+    );
     body?.start({ write: () => true, end: () => undefined, fail: () => undefined });
     job.toMs = this.#cluster.nowMs;
   }

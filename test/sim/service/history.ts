@@ -53,7 +53,8 @@ export interface Stream extends Span {
 
 /** A queued call or a long request, from its sending until its work is due to end. */
 export interface Job extends Span {
-  readonly kind: 'queued' | 'long';
+  /** `long` is a write, and `poll` a safe request. */
+  readonly kind: 'queued' | 'long' | 'poll';
   /** The times that sandboxes need for it. */
   readonly attempts: (Span & { readonly by: Run })[];
 }

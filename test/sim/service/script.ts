@@ -19,6 +19,7 @@ function actionOf({ kind, app, stream }: Step): string {
     visitors: `visitors keep opening and closing ${stream ?? 'GET'} streams of ${name}`,
     queued: `a long ${stream === undefined ? '' : 'streaming '}call of ${name} is queued`,
     long: `a caller sends a long request to ${name}`,
+    poll: `a caller sends a long poll to ${name}`,
     deploy: `baton deploy ${name}`,
     untried: `baton deploy ${name} --no-trial`,
     rollback: `baton rollback ${name}`,

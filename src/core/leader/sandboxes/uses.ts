@@ -37,7 +37,7 @@ export function mayCutRequests(s: LeaderState, { revision }: Placed): boolean {
 
 /** Returns the work in the sandbox that must not be cut, at any data plane. */
 export function holdOn(s: LeaderState, placed: Placed): Hold | undefined {
-  const holds = s.liveDataPlanes().map((dataPlane) => dataPlane.holds.get(placed.id)?.heldBy);
-  if (holds.includes('call')) return 'call';
-  return holds.includes('request') && !mayCutRequests(s, placed) ? 'request' : undefined;
+  const holds = new Set(s.liveDataPlanes().map((dataPlane) => dataPlane.holds.get(placed.id)?.heldBy));
+  if (holds.has('call')) return 'call';
+  return holds.has('request') && !mayCutRequests(s, placed) ? 'request' : undefined;
 }
