@@ -228,7 +228,9 @@ describe.each(['none', ...runtimes])('with the runtime %s', (runtime) => {
   it.runIf(hasJails)('refuses the trial’s database, and advises on a sandbox’s other files', async () => {
     const advice = async (...flags: string[]): Promise<string> =>
       (await cluster.run('deploy', folder.at('writer'), ...flags, '--', 'python3', 'main.py')).stderr;
-    expect(await advice()).toMatch(/wrote the SQLite database store\/shop .* writer-db:store\/shop:file /s);
+    expect(await advice()).toMatch(
+      /wrote the SQLite database store\/shop .* writer-db:store\/shop:file --set stopFirst=false /s,
+    );
     await advice('--volume', 'store:store/shop:file');
     await cluster.baton('invoke', 'writer');
     await expect.poll(async () => (await cluster.run('describe', 'writer')).stdout).toContain('notes.json');

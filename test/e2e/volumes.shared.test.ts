@@ -1,12 +1,14 @@
 /** A function keeps its files in volumes. volume-runtimes.long.test.ts has the details under each runtime. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
+import { installedServers } from '../fixtures/python-servers.ts';
 import { blocksOf } from '../setup/manual.ts';
 import { Folder } from '../unit/cli/folder.ts';
+import { http } from './harness.ts';
 import { sharedCluster } from './shared.ts';
 
 const { canIsolate } = await examineHost({ runtime: 'crun' });
@@ -180,6 +182,34 @@ http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).s
     for (const name of ['guests', 'guests-db']) await cluster.json('volume', 'remove', name);
   },
 );
+
+it('gunicorn with a volume is refused until its owner chooses, and is then deployed without errors', async () => {
+  cpSync(installedServers(), folder.at('desk'), { recursive: true });
+  folder.write({
+    'desk/orders.py': `def app(environ, start):
+  with open('orders.txt', 'a') as file: file.write('.')
+  start('200 OK', [])
+  return [b'saved']`,
+  });
+  const command = 'python3 -m gunicorn orders:app --bind $HOST:$PORT'.split(' ');
+  const deploy = (...flags: string[]) =>
+    cluster.run('deploy', folder.at('desk'), '--json', ...flags, '--', ...command);
+  await cluster.json('volume', 'add', 'desk', folder.at('desk-disk'), '--for', 'desk');
+  const keys = ['--volume', 'desk:orders.txt:file', '--concurrency', '1'];
+  const refused = await deploy(...keys);
+  expect(refused.code).toBe(1);
+  expect(refused.stdout + refused.stderr).toMatch(/one request at a time.*stopFirst=false.*--stop-first/s);
+  const [url = ''] = (JSON.parse((await deploy(...keys, '--stop-first')).stdout) as { urls: string[] }).urls;
+  const progress = { isDone: false };
+  const again = deploy('--env', 'ROUND=2').finally(() => (progress.isDone = true));
+  const statuses: number[] = [];
+  while (!progress.isDone) statuses.push((await http(url, { method: 'POST', timeoutMs: 30_000 })).status);
+  expect(await again).toMatchObject({ code: 0 });
+  expect(new Set(statuses)).toEqual(new Set([200]));
+  expect(readFileSync(folder.at('desk-disk/orders.txt'), 'utf8')).toHaveLength(statuses.length);
+  await cluster.json('delete', 'desk');
+  await cluster.json('volume', 'remove', 'desk');
+});
 
 it('a missing database that is mounted without :file gets a hint, which works', async () => {
   folder.write({

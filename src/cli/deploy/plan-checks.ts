@@ -6,7 +6,7 @@
 import type { ApiClient } from '../../api/client/client.ts';
 import { inRouteOrder, withoutMovedRoutes } from '../../api/client/route-order.ts';
 import { parseFunctionDocument } from '../../api/resources/documents/spec.ts';
-import { oneInstanceNotice } from '../../config/volumes.ts';
+import { oneInstanceNotices } from '../../config/volumes.ts';
 import { withoutFormatKeys } from './project/format-keys.ts';
 import type { Layered } from './layers/described.ts';
 import type { Document } from './layers/draft.ts';
@@ -32,7 +32,7 @@ export function plannedDocument(one: Layered): Document {
 
 /** Returns notices about the keys that the cluster would add to a planned document. */
 export function derivedNotices(document: Document): readonly string[] {
-  return [oneInstanceNotice(parseFunctionDocument(document).spec) ?? []].flat();
+  return oneInstanceNotices(parseFunctionDocument(document).spec);
 }
 
 /**

@@ -115,6 +115,25 @@ describe('a value that equals the default', () => {
   });
 });
 
+describe.each(['deploy index.mjs --name shop', 'deploy baton.yaml'])('baton %s', (line) => {
+  beforeEach(() => folder.write({ 'shop/baton.yaml': 'name: shop\npath: index.mjs' }));
+
+  it.each([
+    ['false', '--env A=1', false],
+    ['false', '--max 3', false],
+    ['false', '--volume models:models:ro', false],
+    ['false', '--volume media:media', undefined],
+    ['false', '--volume db:data', undefined],
+    ['false', '--volume media:media --set stopFirst=false', false],
+    ['false', '--set stopFirst-', undefined],
+    ['true', '--volume media:media', true],
+  ])('after stopFirst=%s, with %s has stopFirst %s', async (stated, flags, expected) => {
+    await baton(`${line} --volume db:shop.db:file --set stopFirst=${stated}`);
+    await baton(`${line} ${flags}`);
+    expect(mainRevision(recordOf()).spec.routing.stopFirst).toBe(expected);
+  });
+});
+
 describe('--plan', () => {
   const sourcesOf = async (line: string): Promise<unknown> =>
     (JSON.parse((await baton(`${line} --plan --json`)).out) as { rows: { sources: object }[] }).rows[0]

@@ -53,8 +53,9 @@ test('a written database gets its commands, and is not called a guess', async ()
 });
 
 test.each<[string[], Files, string]>([
-  [['shop.db'], {}, 'a-db:shop.db:file'],
-  [['data/shop.db'], { 'data/queries.js': '' }, 'a-db:data/shop.db:file'],
+  [['shop.sqlite'], {}, 'a-db:shop.sqlite:file'],
+  [['shop.db'], {}, 'a-db:shop.db:file --set stopFirst=false'],
+  [['data/shop.db'], { 'data/queries.js': '' }, 'a-db:data/shop.db:file --set stopFirst=false'],
   [['db.json'], {}, 'a-db:db.json:file --stop-first'],
   [['notes/2027/a.txt'], {}, 'a-notes:notes --stop-first'],
   [['public/files/a.png'], { 'public/index.html': '' }, 'a-files:public/files --stop-first'],
@@ -75,6 +76,25 @@ test('the command lowers the limits that --stop-first would refuse', () => {
   );
 });
 
+test.each<[object, string, string]>([
+  [{ concurrency: 1 }, 'shop.db', 'a-db:shop.db:file --set stopFirst=false'],
+  [{ concurrency: 1 }, 'shop.sqlite', 'a-db:shop.sqlite:file'],
+  [{ concurrency: 1 }, '/data/shop.db', 'a-data:/data --stop-first'],
+  [{ concurrency: 1, max: 4 }, '/data/shop.db', 'a-data:/data'],
+  [{ volumes: ['b:b.sqlite3:file', 'c:c:ro'] }, 'shop.db', 'a-db:shop.db:file --set stopFirst=false'],
+  [{ volumes: ['b:media'] }, 'shop.db', 'a-db:shop.db:file'],
+  [
+    { volumes: ['b:media'], stopFirst: 'false' },
+    'shop.sqlite',
+    'a-db:shop.sqlite:file --set stopFirst=false',
+  ],
+  [{ stopFirst: true }, 'shop.db', 'a-db:shop.db:file'],
+  [{ web: false }, 'shop.db', 'a-db:shop.db:file'],
+])('with %j, the database %s needs %s', (document, path, flags) => {
+  const facts = { written: writtenAt([path]), document: { ...document } };
+  expect(stateWarning({ ...IMAGE, ...facts })).toContain(`  baton deploy --volume ${flags}`);
+});
+
 test('the command removes the keys that a volume would refuse', () => {
   const facts = { written: writtenAt(['/data/a.db']), document: { clone: true, keepPausedMs: '1h' } };
   expect(stateWarning({ ...IMAGE, ...facts })).toContain(
@@ -89,7 +109,7 @@ test('a volume at the wrong path does not end the warning, and its name is not u
 
 test.each<[Files, string[], string]>([
   [USES_SQLITE, ['instance/'], 'a-instance:instance'],
-  [{ 'data/shop.db': 'SQLite format 3\0' }, [], 'a-db:data/shop.db:file'],
+  [{ 'data/shop.db': 'SQLite format 3\0' }, [], 'a-db:data/shop.db:file --set stopFirst=false'],
   [{ 'uploads/a.png': '' }, [], 'a-uploads:uploads --stop-first'],
 ])('%j with the new directories %j is a guess', async (files, written, flags) => {
   const lines = await warningFor(files, { written });

@@ -7,6 +7,7 @@
  * may handle one at a time. Threads would help too, but only the user knows whether the application is
  * thread-safe. A limit that baton has set is called detected, as opposed to one that the user has set.
  */
+import { unsharedVolumesOf } from '../../../config/volumes.ts';
 import { defaultFlagsIn, gunicornCapacity } from '../../../packaging/python/gunicorn.ts';
 
 /** The keys of a function, such as `concurrency` and `command`. */
@@ -61,11 +62,14 @@ export function concurrencyHint(document: Document, path: string | undefined): s
   const capacity = gunicornCapacity(document, path);
   const limit = Number(document['concurrency'] ?? 0);
   if (capacity === undefined) return undefined;
-  if (limit === 0 && document['target'] === undefined)
+  // With one instance, a limit starts no further sandbox.
+  const mayGrow = unsharedVolumesOf(document).length === 0;
+  if (limit === 0 && document['target'] === undefined && mayGrow)
     return `warning: ${serves(capacity)}, and others wait; set concurrency=${capacity} to start sandboxes for them`;
   if (limit !== capacity) return undefined;
   const advice = [
-    Number(document['max'] ?? 0) === 0 &&
+    mayGrow &&
+      Number(document['max'] ?? 0) === 0 &&
       'more requests start more sandboxes; if it keeps state in memory, set max=1',
     capacity === 1 && 'if the application is thread-safe, add --env GUNICORN_CMD_ARGS=--threads=8',
   ];

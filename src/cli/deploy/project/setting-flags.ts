@@ -81,7 +81,7 @@ export function addSettingOptions<Own extends Command>(command: Own): Own {
     .option('--max <n>', 'maximum number of sandboxes, 0 for no limit (default: 0)', wholeNumber('--max'))
     .option(
       '--stop-first',
-      'run one sandbox at most, and stop it before the next one starts; default with a writable directory volume; --set stopFirst=false --set max- allows several',
+      'run one sandbox at most, and stop it before the next one starts; default with a writable volume; --set stopFirst=false --set max- allows several',
     )
     .optionsGroup('Processes:')
     .option('--release <command>', 'run this command before each new revision, such as a migration')
