@@ -12,6 +12,6 @@ import type { WorkerReport } from '../core/model/messages/worker-report.ts';
 export function withInfo(report: WorkerReport, schedule: InfoSchedule, nowMs: number): WorkerReport {
   if (report.kind === 'heartbeat') return schedule.addTo(report, nowMs);
   if (report.kind !== 'hello') return report;
-  schedule.reset();
+  schedule.introduce(nowMs);
   return { ...report, heartbeat: schedule.addTo(report.heartbeat, nowMs) };
 }

@@ -73,6 +73,7 @@ export function earliest<T extends { readonly expiresMs: number }>(
 export class InfoSchedule {
   readonly #facts: ProcessFacts | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #introducedMs = Number.NEGATIVE_INFINITY;
   #isLeaving = false;
   #wasDiskSlow = false;
   #volumes: readonly VolumeOffer[] | undefined;
@@ -84,6 +85,12 @@ export class InfoSchedule {
   /** Puts the info into the next report. Call this for a new leader, and when the condition has changed. */
   reset(): void {
     this.#dueMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Acts as {@link reset}, for a worker's first report to a leader. */
+  introduce(nowMs: number): void {
+    this.#introducedMs = nowMs;
+    this.reset();
   }
 
   announceLeaving(): void {
@@ -99,8 +106,11 @@ export class InfoSchedule {
     this.#volumes = volumes;
     this.#wasDiskSlow = isDiskSlow;
     if (nowMs < this.#dueMs || this.#facts === undefined) return report;
-    // A leaving process repeats the info in each report, because any one may be its last.
-    if (!this.#isLeaving) this.#dueMs = nowMs + limits.processInfoMs;
+    // A new leader that has missed the first report would take the worker's volumes for missing, so they are
+    // repeated for a while. A leaving process repeats the info too, because any report may be its last.
+    const isNewLeader = nowMs - this.#introducedMs < limits.processInfoMs;
+    const isRepeated = this.#isLeaving || (isNewLeader && (volumes?.length ?? 0) > 0);
+    if (!isRepeated) this.#dueMs = nowMs + limits.processInfoMs;
     const { version, condition } = this.#facts;
     const machine = this.#facts.machine?.();
     const publicPorts = this.#facts.publicPorts?.();
