@@ -93,7 +93,7 @@ export type ErrorCode =
    */
   | 'no-capacity'
   /**
-   * The leader was just elected and has no report from the worker yet.
+   * The leader was just elected, and the workers have not reported to it in time.
    * @retry Safe.
    * @remedy Retry after a second. The CLI does this automatically.
    */

@@ -584,6 +584,8 @@ export const limits = {
   runClientMs: 60_000,
   /** Silence of the worker of a run or a release command. @exceeded Its outcome is reported as unknown. */
   lostRunMs: 15_000,
+  /** Wait of a command for the workers' reports to a new leader. @exceeded `not-synced`. */
+  firstReportsMs: 15_000,
   /**
    * Output that a worker holds for a client. @exceeded An attached run waits. Earlier lines of a release
    * command are only in the logs.

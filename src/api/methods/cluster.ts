@@ -221,10 +221,10 @@ export const getCluster: Call<'getCluster'> = {
 export const listDataPlanes: Call<'listDataPlanes'> = {
   role: 'view',
   http: [{ route: 'GET /v1/data-planes', summary: 'Lists the data planes as last reported' }],
-  handle: (_request, { backend }) => ({
-    rows: backend.leading().dataPlanes().map(dataPlaneView),
-    silent: backend.leading().silentDataPlanes(),
-  }),
+  async handle(_request, { backend }) {
+    const leader = await backend.reported();
+    return { rows: leader.dataPlanes().map(dataPlaneView), silent: leader.silentDataPlanes() };
+  },
 };
 
 export const transferLeadership: Call<'transferLeadership'> = {

@@ -25,8 +25,8 @@
  *      };
  *
  *    The handler runs on the leader. `backend.read()` returns the replicated state, and `backend.leading()`
- *    the leader's soft state. A call that is open to tokens with a prefix must apply it, with `reaches` or
- *    `reachedName`.
+ *    the leader's soft state. That is incomplete after an election, and `backend.reported()` waits for it. A
+ *    call that is open to tokens with a prefix must apply it, with `reaches` or `reachedName`.
  * 3. Add the command in cli/commands. `runs` passes a context to its action, which is already typed for the
  *    call: `context.call('getCounts', {})`.
  * 4. Test it, and add its route to the OpenAPI test in test/e2e/api.test.ts, which fails for a route that it

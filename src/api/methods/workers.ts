@@ -14,19 +14,16 @@ export const listWorkers: Call<'listWorkers'> = {
   role: 'view',
   paged: ['rows'],
   http: [{ route: 'GET /v1/workers', summary: 'Lists the workers as last reported' }],
-  handle: (request, { backend }) =>
-    pageById(api.Worker, backend.leading().workers().map(workerView), request),
+  handle: async (request, { backend }) =>
+    pageById(api.Worker, (await backend.reported()).workers().map(workerView), request),
 };
 
 export const listSandboxes: Call<'listSandboxes'> = {
   role: 'view',
   paged: ['rows'],
   http: [{ route: 'GET /v1/sandboxes', summary: 'Lists the sandboxes that the leader knows' }],
-  handle(request, { backend, by }) {
-    const rows = backend
-      .leading()
-      .sandboxes()
-      .filter((row) => reaches(by, row.function));
+  async handle(request, { backend, by }) {
+    const rows = (await backend.reported()).sandboxes().filter((row) => reaches(by, row.function));
     return pageById(api.Sandbox, rows.map(sandboxView), request);
   },
 };

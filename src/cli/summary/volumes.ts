@@ -22,8 +22,13 @@ export const VOLUME_COLUMNS: readonly Column<Volume>[] = [
   { title: 'STATE', value: ({ fault }) => fault || 'offered' },
 ];
 
+/** Returns the volumes of all workers. The status does not wait for a leader or its workers, so this does. */
 export async function volumesOf(client: ApiClient, timeoutMs?: number): Promise<readonly Volume[]> {
-  return (await client.call('getStatus', { brief: true, quick: true }, timeoutMs)).volumes;
+  const request = { brief: true, quick: true };
+  const status = await client.call('getStatus', request, timeoutMs);
+  if (status.reconstruction?.phase === 'reconciled') return status.volumes;
+  await client.page('listWorkers', { pageSize: 1 }, timeoutMs);
+  return (await client.page('getStatus', { ...request, pageSize: 1 }, timeoutMs)).volumes;
 }
 
 /** @param document valid and complete @param path of the function's code */

@@ -42,6 +42,7 @@ export class AttemptOutputs {
     const workers = known
       ? [known]
       : leader.workers().flatMap((one) => (one.state === 'alive' ? [one.id] : []));
+    const mayLackWorker = known === undefined && !leader.isReconstructed;
     this.#queries += workers.length;
     const { rows, gaps } = await workerLogs({ bus: ports.bus, subjects, self: config.replica }, workers, {
       uid: uidOfCall(id),
@@ -52,7 +53,7 @@ export class AttemptOutputs {
       filter: { ...NO_FILTER, callId: id, sinceMs: fromMs, windows: [{ sandbox, fromMs, toMs }] },
       nameOf: () => '',
     }).finally(() => (this.#queries -= workers.length));
-    if (rows.length === 0 && (gaps.length > 0 || workers.length === 0)) return undefined;
+    if (rows.length === 0 && (gaps.length > 0 || workers.length === 0 || mayLackWorker)) return undefined;
     const lines = rows
       .slice(-limits.deadLetterLines)
       .map(({ text }) => (text.length > LINE_CHARACTERS ? `${text.slice(0, LINE_CHARACTERS)}…` : text));

@@ -8,8 +8,9 @@ import type { DrainRow } from '../../core/leader/types.ts';
 import type { Cordon } from '../../core/model/messages/command.ts';
 import { BatonError } from '../../lib/errors.ts';
 import type { WorkerId } from '../../lib/ids.ts';
+import { limits } from '../../lib/limits.ts';
 
-/** The timeout of the wait until the worker is known, and then of the wait for its confirmation. */
+/** The timeout of the wait for the worker's confirmation. */
 const TIMEOUT_MS = 2_000;
 
 export interface CordonsHost {
@@ -71,7 +72,7 @@ export class Cordons {
   async #tell(worker: WorkerId, wanted: Cordon): Promise<Leader> {
     let leader = this.#host.leader();
     let isTold = false;
-    await this.#host.until(TIMEOUT_MS, () => {
+    await this.#host.until(limits.firstReportsMs, () => {
       leader = this.#host.leader();
       isTold = leader.cordon(worker, wanted, this.#host.now());
       return isTold || leader.isReconstructed;

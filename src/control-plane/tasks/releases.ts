@@ -20,8 +20,9 @@ import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
 import { until } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
+import { untilReconstructed } from '../leader/reports.ts';
 import { spend } from '../raft/spend.ts';
-import { startOnce, untilReconstructed, type Claimer, type Wanted } from './start-once.ts';
+import { startOnce, type Claimer, type Wanted } from './start-once.ts';
 import { exchange } from './exchange.ts';
 import { argvOf } from '../../core/model/functions/procfile.ts';
 

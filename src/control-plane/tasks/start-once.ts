@@ -20,6 +20,7 @@ import { hashLane, hashText, lanesToHex } from '../../lib/lanes.ts';
 import { limits } from '../../lib/limits.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import type { Leadership } from '../leader/leadership.ts';
+import { untilReconstructed } from '../leader/reports.ts';
 import { refusal, refusedBefore } from '../raft/refusals.ts';
 import { spend } from '../raft/spend.ts';
 import type { Replica } from '../replica.ts';
@@ -108,19 +109,6 @@ function stopRun(term: Leadership, sandbox: SandboxId, why: string): void {
   term.loop.bulk(() => term.leader.stopRun(sandbox, why, term.ports.clock.now()));
 }
 
-/**
- * Waits until the leader has reconstructed its state, because only then does it know the running commands.
- * @throws BatonError `not-leader`, `not-synced`
- */
-export async function untilReconstructed(term: Leadership): Promise<void> {
-  const waiting = new Obstacle(
-    '',
-    () => new BatonError('not-synced', 'the workers have not reported to the leader yet'),
-  );
-  const attempt = (): Attempt<true> => (term.holdsLease() && term.leader.isReconstructed) || waiting;
-  await until(term.ports.clock, attempt, { everyMs: POLL_MS, timeoutMs: limits.lostRunMs });
-}
-
 /** Runs `work` in a turn of the replica, whose end sends the leader's commands. */
 export function inTurn<Result>(term: Leadership, work: (nowMs: number) => Result): Promise<Result> {
   return new Promise((resolve, reject) => {
@@ -138,6 +126,7 @@ async function hold(term: Leadership, { requestId, takeRoom }: Wanted, plan: Tas
     new BatonError('no-capacity', `${what} cannot start: ${why}`, {
       hint: `nothing has run; baton runs ${name} lists its runs, and baton status the workers`,
     });
+  // A new leader does not know the running commands yet.
   await untilReconstructed(term);
   const place = async (): Promise<Attempt<SandboxId>> => {
     if (!term.holdsLease()) return undefined;

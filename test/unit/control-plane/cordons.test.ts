@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Cordons } from '../../../src/control-plane/leader/cordons.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { workerId } from '../../../src/lib/ids.ts';
+import { limits } from '../../../src/lib/limits.ts';
 import { Stage } from '../leader/stage.ts';
 
 const W1 = workerId('w1');
@@ -64,7 +65,7 @@ describe('before reconstruction has ended', () => {
       code: 'not-synced',
       message: 'the leader has no report from worker w1 yet',
     });
-    expect(stage.nowMs).toBe(2_000);
+    expect(stage.nowMs).toBe(limits.firstReportsMs);
     expect(cordons.drainOf(W1)).toMatchObject({ phase: 'reconciling', left: 0 });
   });
 

@@ -65,6 +65,7 @@ export const routing: Schemas<RoutingKeys> = {
     section: 'Scaling',
     description:
       '[One sandbox at most](../functions/data.md#one-instance), which exits before the next starts; sets `max` to 1.',
-    byDefault: '`true` with a [writable volume](../functions/data.md#one-instance), unless `min` or `max` is above 1',
+    byDefault:
+      '`true` with a [writable volume](../functions/data.md#one-instance), unless `min` or `max` is above 1',
   }),
 };

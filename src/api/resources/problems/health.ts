@@ -21,6 +21,7 @@
  */
 import { majorityOf } from '../../../core/raft/membership.ts';
 import { ageText, counted, keysText } from '../../../lib/wording.ts';
+import { limits } from '../../../lib/limits.ts';
 import type {
   ClusterStatus,
   Event,
@@ -95,7 +96,7 @@ export function problemsOf(
     ...workerProblems(status, local),
     // A local cluster has its own list of processes, which already shows those that have not reported.
     ...checkProblems(status, recent.nowMs).filter(({ kind }) => local === undefined || kind !== 'unreported'),
-    ...functionProblems(status, recent),
+    ...(awaitsReports(status) ? [] : functionProblems(status, recent)),
     ...status.failingTriggers.map(({ function: name, trigger, problem }): Problem => ({
       kind: 'trigger',
       subject: name,
@@ -109,6 +110,15 @@ export function problemsOf(
 
 /** Whether the reply comes from a leader. Only such a reply lists data planes, workers and functions. */
 const isFromLeader = ({ reconstruction }: ClusterStatus): boolean => reconstruction !== undefined;
+
+/**
+ * Whether the leader is so new that a process or sandbox which is absent from its reply may still be
+ * reported. Only `leaderProblems` mentions that state.
+ */
+const awaitsReports = ({ reconstruction }: ClusterStatus): boolean =>
+  reconstruction !== undefined &&
+  reconstruction.phase !== 'reconciled' &&
+  reconstruction.ageMs < limits.firstReportsMs;
 
 function leaderProblems(status: ClusterStatus): readonly Problem[] {
   const { leader, reconstruction, replicas } = status;
@@ -251,7 +261,7 @@ function certificateProblems(
 
 function dataPlaneProblems(status: ClusterStatus, local: LocalProcesses | undefined): readonly Problem[] {
   const down = stopped('data plane', local?.dataPlanes);
-  if (!isFromLeader(status)) return down;
+  if (!isFromLeader(status) || awaitsReports(status)) return down;
   const planes = notStopped(status.dataPlanes, local?.dataPlanes);
   const missing = [...planes.filter(({ live }) => !live), ...unknownTo(planes, local?.dataPlanes)];
   const none: Problem = {
@@ -287,12 +297,14 @@ function workerProblems(status: ClusterStatus, local: LocalProcesses | undefined
     text: 'no worker can start sandboxes',
     hint: 'cold starts need a worker that is alive and not cordoned',
   };
+  const isComplete = !awaitsReports(status);
+  const unknown = isComplete ? unknownTo(workers, local?.workers) : [];
   return [
-    ...(alive.some(({ cordoned }) => !cordoned) ? [] : [none]),
+    ...(isComplete && alive.every(({ cordoned }) => cordoned) ? [none] : []),
     ...down,
     ...warning('worker', inState('dead'), 'dead', `${check}; ${IF_GONE}`),
     ...warning('worker', inState('silent'), 'missing heartbeats', check),
-    ...warning('worker', unknownTo(workers, local?.workers), 'not reporting to the leader', check),
+    ...warning('worker', unknown, 'not reporting to the leader', check),
     ...warning(
       'worker',
       alive.filter(({ draining }) => draining),

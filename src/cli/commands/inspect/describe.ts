@@ -77,10 +77,12 @@ export async function describe(context: Context, client: ApiClient, kind: Kind, 
 }
 
 async function describeFunction(context: Context, client: ApiClient, name: string): Promise<void> {
-  const message = await client.call('getFunction', { name: functionName(name) });
+  const request = { name: functionName(name) };
+  // The list of sandboxes comes first, because a new leader sends it only once its workers have reported.
+  const sandboxes = await sandboxesOf(client, 'function', name);
+  const message = await client.call('getFunction', request);
   const { scale, times, calls } = message;
   const fn = functionRow(message);
-  const sandboxes = await sandboxesOf(client, 'function', name);
   const runs = await openRuns(client, message, sandboxes);
   const recent = await recentEvents(client, name);
   const others = {

@@ -191,13 +191,19 @@ export function obstacleOf(s: LeaderState, node: RevisionNode): string | undefin
         ? describeFailures(node)
         : 'waiting until no other sandbox of the function runs (stopFirst)';
     case 'room':
-      return lackText(obstacle, `${obstacle.missing} more`);
+      return isCertain(s, obstacle)
+        ? lackText(obstacle, `${obstacle.missing} more`)
+        : 'waiting for the workers to report to the new leader';
     case 'move':
       return lackText(obstacle, `${obstacle.missing} that must be moved`);
     default:
       return obstacle satisfies never;
   }
 }
+
+/** Whether no later report can end the lack. A worker may bring room, but only adds to a quota's use. */
+export const isCertain = (s: LeaderState, { quota }: Lack): boolean =>
+  s.isReconstructed || quota !== undefined;
 
 /**
  * Describes a lack of room on the workers or in a quota.
