@@ -1,7 +1,7 @@
 /**
  * Sandboxes that take time to start and do nothing: for scale tests and the simulator, many in one process.
  */
-import { processExit, type DescribedExit } from '../../core/model/messages/exit.ts';
+import { KILLED_AFTER_DRAIN, processExit, type DescribedExit } from '../../core/model/messages/exit.ts';
 import { assert } from '../../lib/assert.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
 import type { SandboxId } from '../../lib/ids.ts';
@@ -142,9 +142,10 @@ export class SimulatedDriver implements SandboxDriver {
     this.#sandboxes.get(sandbox)?.cancel();
     const { id } = this.#opened.get(sandbox) ?? { id: sandbox };
     server?.setPaused?.(id, false);
+    const isKilled = graceMs < drainMs && !this.#commands.has(sandbox);
     const end = (): void => {
       if (graceMs > drainMs && server?.isBusy(id) === true) this.drain(sandbox, graceMs - drainMs);
-      else this.#stop(sandbox, 'drained');
+      else this.#stop(sandbox, isKilled ? KILLED_AFTER_DRAIN : 'drained');
     };
     const stopMs = this.#commands.get(sandbox)?.stopMs ?? drainMs;
     this.#sandboxes.set(sandbox, clock.after(Math.min(graceMs, stopMs), end));

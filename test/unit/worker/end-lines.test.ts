@@ -13,6 +13,12 @@ it.each<[...Parameters<typeof endLineOf>, string]>([
   expect(endLineOf(state, reason, exitStatus)).toContain(`baton: the sandbox ${text}`);
 });
 
+it('names the remedies for a kill', () => {
+  expect(endLineOf('draining', 'killed after drain')).toMatch(
+    /exit at SIGTERM, or raise its timeout.*queueTimeout/,
+  );
+});
+
 it.each([
   ['drained', 0],
   ['drained', 143],

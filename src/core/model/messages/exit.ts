@@ -75,3 +75,6 @@ export function isCrash(exit: Exit): boolean {
 export function withBackoff(exit: Exit, backoffMs: number): HandledExit {
   return { ...exit, backoffMs: Math.max(0, Math.ceil(backoffMs)) };
 }
+
+/** The reason that a driver reports for a sandbox that it has killed, because its time to exit was over. */
+export const KILLED_AFTER_DRAIN = 'killed after drain';

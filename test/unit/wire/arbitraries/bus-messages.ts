@@ -271,6 +271,12 @@ const command: Arbitrary<WorkerCommand> = fc.oneof(
     kind: fc.constant('drain' as const),
     sandbox,
     graceMs: uint32,
+    terms: fc.record({ leastMs: uint32, workMs: uint32 }),
+  }),
+  fc.record({
+    kind: fc.constant('drain' as const),
+    sandbox,
+    graceMs: uint32,
     pause: fc.constant(true as const),
   }),
   fc.record({ kind: fc.constant('kill' as const), sandbox }),
