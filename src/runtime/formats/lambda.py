@@ -41,6 +41,7 @@ REGION = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
 PROJECT = json.loads(os.environ.get("BATON_LAMBDA_PROJECT", "{}"))
 OF_CALLER = re.compile(r"host|x-forwarded-(for|host|port|prefix|proto)|x-real-ip|x-baton-caller|x-lambda-gateway", re.I)
 POLL_SECONDS = 0.02
+SAFE_METHODS = {"GET", "HEAD", "OPTIONS", "TRACE"}
 # The leader replaces a sandbox that exits with this status without a pause.
 TIMEOUT_STATUS = 124
 
@@ -48,6 +49,8 @@ encode_json = json.JSONEncoder(ensure_ascii=False).encode
 
 # Handlers run on the main thread, one at a time: signals and asyncio's default loop work only there.
 calls = queue.SimpleQueue()
+# The connections whose call waits or runs.
+callers = set()
 # Of the running call, or of the last one.
 request_id = ""
 
@@ -393,8 +396,12 @@ class Connection(BaseHTTPRequestHandler):
             except ValueError:
                 return refusal(400, "The request body is not JSON")
         result = Future()
-        calls.put((route["event"], event, context_of(call_id), result))
-        self.enforce_timeout(result)
+        callers.add(self)
+        try:
+            calls.put((route["event"], event, context_of(call_id), result))
+            self.enforce_timeout(result)
+        finally:
+            callers.discard(self)
         return result.result()
 
     def enforce_timeout(self, result: Future) -> None:
@@ -408,6 +415,10 @@ class Connection(BaseHTTPRequestHandler):
                 os.write(2, f"Task timed out after {seconds} seconds: the sandbox exits\n".encode())
                 os._exit(TIMEOUT_STATUS)
             wait([result], POLL_SECONDS)
+
+    def is_abandoned(self) -> bool:
+        """Whether a data plane has given up a safe request. It may have sent it to the next sandbox, which waits for this one's exit."""
+        return self.command in SAFE_METHODS and "x-baton-attempt" not in self.headers and self.is_closed()
 
     def is_closed(self) -> bool:
         try:
@@ -489,15 +500,23 @@ def load():
     return handler
 
 
+def stop(*_) -> None:
+    """Calls that have arrived are finished first, unless all are abandoned."""
+    calls.put(None)
+    unfinished = list(callers)
+    if unfinished and all(caller.is_abandoned() for caller in unfinished):
+        sys.exit()
+
+
 def main():
-    # A call that has begun is finished first. The pause lets its connection send the response.
-    signal.signal(signal.SIGTERM, lambda *_: calls.put(None))
+    signal.signal(signal.SIGTERM, stop)
     handler = load()
     server = Server((os.environ.get("HOST", "127.0.0.1"), int(os.environ["PORT"])), Connection)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     for event_format, event, context, result in iter(calls.get, None):
         if result.set_running_or_notify_cancel():
             result.set_result(invoke(handler, event_format, event, context))
+    # The last call's connection sends its response meanwhile.
     time.sleep(0.1)
 
 

@@ -78,6 +78,8 @@ export interface BenchOptions {
   readonly startTimeoutMs?: number;
   /** Each start is a trial. */
   readonly isTrial?: boolean;
+  /** Each function has a concurrency limit. */
+  readonly isLimited?: boolean;
   readonly host?: string;
   readonly listenHost?: string;
   /** Undefined: plain processes. */
@@ -121,8 +123,14 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
       mkdirSync(dirname(join(artifact, name)), { recursive: true });
       writeFileSync(join(artifact, name), text);
     }
+    const { isLimited = false } = options;
     const started = driver
-      .start({ ...startRequest(id, spec, artifact), secrets, ...(options.isTrial && { trial: true }) })
+      .start({
+        ...startRequest(id, spec, artifact),
+        isLimited,
+        secrets,
+        ...(options.isTrial && { trial: true }),
+      })
       .then((answer) => ({ ...answer, id }));
     return { id, started };
   };

@@ -26,6 +26,21 @@ def lambda_handler(event, context):
 `,
 };
 
+/** These take as many seconds as their path says. */
+const SLOW = {
+  'index.mjs': `export const handler = async ({ rawPath }) => {
+    console.log('begun');
+    await new Promise((resolve) => setTimeout(resolve, rawPath.slice(1) * 1000));
+    console.log('finished');
+  };`,
+  'lambda_function.py': `import time
+def lambda_handler(event, context):
+    print("begun")
+    time.sleep(int(event["rawPath"][1:]))
+    print("finished")
+`,
+};
+
 async function probed(file: string, handler: string, name: string): Promise<ReturnType<typeof invoker>> {
   const directory = project({ [file]: readFileSync(probePath(`${name}/${file}`)) });
   const formatKeys = { lambda: { handler, event: 'json' } } as const;
@@ -80,6 +95,20 @@ describe.each([
     const socket = connect(port, '127.0.0.1').end('GET /hang HTTP/1.1\r\nhost: a\r\n\r\n');
     onTestFinished(() => void socket.destroy());
     expect(await exited).toContain('Task timed out after 0.05 seconds');
+  });
+
+  it.each([
+    ['does not delay the exit for a GET', 'GET /600', 'begun\n'],
+    ['finishes a POST', 'POST /1', 'begun\nfinished\n'],
+  ])('%s whose caller has left', async (_what, request, expected) => {
+    const { port, exited, output, drain } = await running(
+      await packageFunction(project({ [file]: SLOW[file] })),
+    );
+    const socket = connect(port, '127.0.0.1').end(`${request} HTTP/1.1\r\nhost: a\r\n\r\n`);
+    onTestFinished(() => void socket.destroy());
+    await expect.poll(output).toContain('begun');
+    drain();
+    expect((await exited).match(/begun\n|finished\n/g)?.join('')).toBe(expected);
   });
 });
 

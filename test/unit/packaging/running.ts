@@ -24,6 +24,10 @@ export interface Running {
   readonly port: number;
   /** Gives the process's output. */
   readonly exited: Promise<string>;
+  /** The process's output so far. */
+  readonly output: () => string;
+  /** Stops it as a worker does. */
+  readonly drain: () => void;
 }
 
 /** @throws Error with the output if it does not start */
@@ -67,7 +71,13 @@ export async function running(
     return isListening(port);
   };
   await until(systemClock, isReady, { everyMs: 20, timeoutMs: 50_000 });
-  return { call: callerOf(`http://${host}:${port}`), port, exited: once(child, 'close').then(() => output) };
+  const drain = (): void => {
+    const message = encodeMessage({ kind: 'drain', isInUse: false, withinMs: 50_000, graceMs: 50_000 });
+    if (isProgram) child.kill('SIGTERM');
+    else (child.stdio[CHANNEL] as Writable).write(message);
+  };
+  const exited = once(child, 'close').then(() => output);
+  return { call: callerOf(`http://${host}:${port}`), port, exited, output: () => output, drain };
 }
 
 let shim: Promise<string> | undefined;
