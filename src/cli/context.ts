@@ -281,6 +281,7 @@ export class Context {
   async #open(replica: string | undefined): Promise<Connection> {
     const target = this.#target;
     const client: ApiClient = new ApiClient({
+      progress: (line) => this.progress(printable(line)),
       servers: this.#servers(replica),
       token: this.token,
       identity: this.identity(),

@@ -114,6 +114,7 @@ export const putFunction: Call<'putFunction'> = {
   action: 'deploy',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: (request) => request.function?.name,
   audit: (request) => ({
     action: 'deploy',
     function: request.function?.name ?? '',
@@ -245,6 +246,7 @@ export const routeFunction: Call<'routeFunction'> = {
   action: 'change traffic or tags',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: ({ name }) => name,
   audit: ({ traffic, tags }) => ({
     action: 'traffic',
     detail: [
@@ -301,6 +303,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
   action: 'roll back',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: ({ name }) => name,
   audit: () => ({ action: 'rollback' }),
   http: [
     {

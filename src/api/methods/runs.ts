@@ -181,6 +181,7 @@ export const restartFunction: Call<'restartFunction'> = {
   role: 'deploy',
   action: 'restart functions',
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: ({ name }) => name,
   audit: () => ({ action: 'restart' }),
   http: [
     {

@@ -88,6 +88,7 @@ export const setSecrets: Call<'setSecrets'> = {
   action: 'set secrets',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: ({ name }) => name,
   audit: ({ secrets, copy, stage }) => ({
     action: stage ? 'stage-secrets' : 'set-secrets',
     detail: [
@@ -130,6 +131,7 @@ export const deleteSecret: Call<'deleteSecret'> = {
   action: 'delete secrets',
   mutates: true,
   timeoutMs: limits.imageDeploymentMs,
+  handsOver: ({ name }) => name,
   audit: ({ key, stage }) => ({ detail: stage ? `${key}, staged` : key }),
   http: [{ route: 'DELETE /v1/functions/{name}/secrets/{key}', summary: 'Deletes a secret', query }],
   handle(request, context) {

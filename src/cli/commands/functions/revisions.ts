@@ -18,7 +18,6 @@ import { sandboxCounts } from '../../summary/sandbox-counts.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { changedText, keysText, pairsText, tellNotices, warnLaggards, tellWarnings } from './answers.ts';
 import { demandRunningProcesses } from './processes.ts';
-import { namingHolds } from '../../progress/holds.ts';
 
 const UNREADY_HELP =
   'Running sandboxes serve until the chosen revision is ready; if both do not fit, they stop first. A function without sandboxes gets one. The command fails if that revision gets no room in ten seconds, or cannot start. The earlier revision then serves on. The change stays stored, and the error says when it is tried again.';
@@ -108,13 +107,12 @@ ${UNREADY_HELP}
       context.takeOrder();
       await context.withClient(async (client) => {
         const { to, ifGeneration } = flags;
-        const rollback = client.rollbackFunction(functionName(name), {
+        const reply = await client.rollbackFunction(functionName(name), {
           to,
           unmount,
           ifGeneration,
           begunAt: context.begunAt,
         });
-        const reply = await namingHolds(context, client, name, rollback);
         await demandRunningCode(context, client, name);
         answer(context, reply);
         tellNotices(context, reply.name, await laterSecretWarnings(client, reply));
@@ -186,7 +184,7 @@ async function route(
       ...tagged.map(([key, which]) => [key, numberOf(fn, which)] as const),
     ]);
     const options = { ifGeneration, traffic: trafficOf(fn, shares), tags, unmount, begunAt: context.begunAt };
-    const reply = await namingHolds(context, client, name, client.routeFunction(name, options));
+    const reply = await client.routeFunction(name, options);
     if (shares.length > 0) await demandRunningCode(context, client, name);
     answer(context, reply);
   });

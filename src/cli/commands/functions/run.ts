@@ -24,7 +24,6 @@ import { printable } from '../../terminal/terminal.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { warnSilent } from './answers.ts';
 import { demandRunningProcesses } from './processes.ts';
-import { namingHolds } from '../../progress/holds.ts';
 
 const STOP_POLL_MS = 100;
 
@@ -247,7 +246,7 @@ async function restart(context: Context, given: string): Promise<void> {
   const reply = await context.withClient((client) =>
     working(context.terminal, async () => {
       context.terminal.ticker?.show(`${name}: restarting`);
-      const restarted = await namingHolds(context, client, name, client.call('restartFunction', { name }));
+      const restarted = await client.call('restartFunction', { name });
       warnSilent(context, restarted.laggards, `use the previous sandboxes of ${name}`);
       for (const process of await demandRunningProcesses(context, client, name))
         if (process.count === 0 && process.reason !== '')

@@ -20,7 +20,6 @@ import { renderTable, type Column } from '../../terminal/output.ts';
 import { readSecrets, type ValueFlags } from '../../arguments/secret-input.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { keysText, tellNotices, warnSilent } from './answers.ts';
-import { namingHolds } from '../../progress/holds.ts';
 
 const VALUE_HELP = `
 A variable is UTF-8 text without NUL. The command drops a byte order mark, and the line end of a value that has only one line. For an empty value, pass --from-file /dev/null. PORT, HOME and names that begin with BATON_ are reserved.
@@ -192,7 +191,7 @@ async function change(
     SLOW_MS,
   );
   const reply = await context
-    .withClient((client) => namingHolds(context, client, name, call(client)))
+    .withClient(call)
     .finally(() => clearTimeout(timer));
   if (reply.trialSkipped !== '')
     context.progress(`${name}: stored without a trial start: ${reply.trialSkipped}`);
