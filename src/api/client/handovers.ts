@@ -67,6 +67,6 @@ function watchKills({ name, read, progress }: Handover): () => Promise<void> {
     if (end === undefined) return;
     const kills = { ...events, after: end.seq, afterTerm: end.term, kinds: ['killed'] };
     const { rows } = await read('listEvents', kills, LOOK_EVERY_MS);
-    for (const { subject, message } of rows) progress(`warning: ${killText(name, subject, message)}`);
+    for (const { subject, message } of rows) progress(killText(name, subject, message));
   };
 }

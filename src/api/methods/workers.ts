@@ -4,6 +4,7 @@
  * one call (see call.ts).
  */
 import { reaches, type ApiToken } from '../../core/model/cluster/token.ts';
+import { isHoldText } from '../../lib/holds.ts';
 import { workerId } from '../../lib/ids.ts';
 import * as api from '../../wire/gen/baton/api/v1/api.ts';
 import { sandboxView, workerView } from '../resources/views/cluster-views.ts';
@@ -101,9 +102,12 @@ export const noteHang: Call<'noteHang'> = {
 };
 
 /**
- * Hides the drain's reasons for waiting from a token that is limited to some functions, because they name
- * functions.
+ * Hides the names of other functions from a token that is limited to some. Of the reasons for waiting, only
+ * the holds stay, without their function, because the command's timeout depends on them.
  */
 function shownTo(by: ApiToken, drain: api.Drain): api.Drain {
-  return by.prefix === '' ? drain : { ...drain, waiting: [] };
+  if (by.prefix === '') return drain;
+  const waiting = drain.waiting.filter(isHoldText).map((line) => line.replace(/^\S+: /, ''));
+  const killed = drain.killed.filter((line) => reaches(by, line.slice(0, line.indexOf(':'))));
+  return { ...drain, waiting, killed };
 }

@@ -29,7 +29,13 @@ import {
 import { decideReplacement } from '../../core/hosts/ephemeral.ts';
 import type { Decision } from '../../core/hosts/facts.ts';
 import { decideRemoval, laggardsOf } from '../../core/hosts/steps.ts';
-import { isLeaving, isServingReplica, replicaOf, type Host } from '../../core/model/cluster/host.ts';
+import {
+  workerOf,
+  isLeaving,
+  isServingReplica,
+  replicaOf,
+  type Host,
+} from '../../core/model/cluster/host.ts';
 import type { RequestId } from '../../core/model/metadata.ts';
 import { ROOT, type ApiToken } from '../../core/model/cluster/token.ts';
 import { BatonError } from '../../lib/errors.ts';
@@ -285,6 +291,7 @@ export class Hosts implements HostsBackend {
       replica: (host ?? removed)?.isReplica ?? false,
       replicas: replicaAddresses(table, number),
       live: term.agents.isLive(number, this.#parts.clock.now()),
+      killed: host === undefined ? [] : killsOn(term, host),
     };
   }
 
@@ -300,7 +307,8 @@ export class Hosts implements HostsBackend {
     const waitsFor = await (action === 'end-restart'
       ? endRestart(term, host)
       : prepareRestart(term, host, isForced));
-    return this.#progressOf(term, host, waitsFor);
+    const killed = action === 'end-restart' ? [] : killsOn(term, host);
+    return { ...this.#progressOf(term, host, waitsFor), killed };
   }
 
   async setAddress(secretHash: string, address: string, publicAddress?: string): Promise<api.HostProgress> {
@@ -343,6 +351,7 @@ export class Hosts implements HostsBackend {
       address: host.address,
       replica: host.isReplica,
       replicas: replicaAddresses(term.table, host.number),
+      killed: [],
     };
   }
 
@@ -367,3 +376,6 @@ export class Hosts implements HostsBackend {
     await addSecretsKey(term, requestId, by);
   }
 }
+
+const killsOn = ({ leader }: HostsTerm, host: Host): readonly string[] =>
+  leader.drainOf(workerOf(host))?.killed ?? [];

@@ -14,6 +14,7 @@
  */
 import { unreachable } from '../../lib/assert.ts';
 import { BatonError } from '../../lib/errors.ts';
+import { isHoldText } from '../../lib/holds.ts';
 import { limits } from '../../lib/limits.ts';
 import type { DrainRow } from '../leader/types.ts';
 import type { HostsView } from '../metadata/host-table.ts';
@@ -206,8 +207,10 @@ export function drainWait(drain: DrainRow | undefined): Wait | undefined {
   if (phase === 'reconciling') return { waitsFor: 'the workers to report to the leader' };
   if (phase === 'none') return { waitsFor: `worker ${worker} to begin its drain`, action: 'drain' };
   const sandboxes = `${left} ${left === 1 ? 'sandbox' : 'sandboxes'} to leave worker ${worker}`;
-  if (waiting.length === 0) return { waitsFor: sandboxes };
-  return { waitsFor: `${sandboxes}: ${waiting[0]}; join another host, or pass --force to skip the drain` };
+  const [reason] = waiting;
+  if (reason === undefined) return { waitsFor: sandboxes };
+  const remedy = isHoldText(reason) ? 'pass' : 'join another host, or pass';
+  return { waitsFor: `${sandboxes}: ${reason}; ${remedy} --force to skip the drain` };
 }
 
 /**

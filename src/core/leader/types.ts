@@ -340,6 +340,8 @@ export interface DrainRow {
   readonly moving: number;
   /** Of these: withdrawn sandboxes, which stop after their last request. */
   readonly finishing: number;
+  /** A line for each of the first sandboxes that did not exit in time. */
+  readonly killed: readonly string[];
   /** Why the others have to wait, one line each; at most limits.drainReasons. */
   readonly waiting: readonly string[];
 }

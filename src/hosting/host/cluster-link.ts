@@ -10,6 +10,7 @@ import {
   type HostProgress,
 } from '../../api/client/client.ts';
 import { BatonError, isBatonError, isTransient } from '../../lib/errors.ts';
+import { isHoldText, killWarner } from '../../lib/holds.ts';
 import { joinHostPort } from '../../lib/host-port.ts';
 import { Obstacle, until, type Attempt } from '../../lib/waiting.ts';
 import { Trust } from '../../tls/trust.ts';
@@ -92,7 +93,7 @@ export function refusalOf(error: unknown): string | undefined {
 export interface Patience {
   /** For a cluster that does not respond. */
   readonly silenceMs: number;
-  /** For one condition. */
+  /** For one condition, except the work in a function's only sandbox, which has its own time limit. */
   readonly stepMs: number;
 }
 
@@ -109,14 +110,22 @@ export async function untilDone(
       link.moveOn();
       return new Obstacle('', () => error);
     });
+  const warnOfKills = killWarner(progress);
+  let last = '';
+  let sinceMs = systemClock.now();
   const attempt = async (): Promise<Attempt<true>> => {
-    const { done, waitsFor } = await until(systemClock, reply, {
+    const { done, waitsFor, killed } = await until(systemClock, reply, {
       everyMs: POLL_MS,
       timeoutMs: silenceMs,
       signal,
     });
-    const late = (): BatonError => new BatonError('timeout', `waited ${stepMs / 1_000} s for ${waitsFor}`);
-    return done || new Obstacle(waitsFor && `waiting for ${waitsFor} …`, late);
+    warnOfKills(killed);
+    if (done) return true;
+    if (waitsFor !== last || isHoldText(waitsFor)) sinceMs = systemClock.now();
+    last = waitsFor;
+    if (systemClock.now() - sinceMs >= stepMs)
+      throw new BatonError('timeout', `waited ${stepMs / 1_000} s for ${waitsFor}`);
+    return new Obstacle(waitsFor && `waiting for ${waitsFor} …`);
   };
-  await until(systemClock, attempt, { everyMs: POLL_MS, stallMs: stepMs, signal, progress });
+  await until(systemClock, attempt, { everyMs: POLL_MS, signal, progress });
 }

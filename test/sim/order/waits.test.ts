@@ -84,6 +84,25 @@ it('commands that begin during a handover take their turns after it', async () =
   });
 });
 
+it('a drain names the work that it waits for, and a sandbox that was killed', async () => {
+  const cluster = new Cluster(2);
+  await cluster.duringJob(async () => {
+    cluster.world.sandboxes.drainMs = Number.MAX_SAFE_INTEGER;
+    const worker = [...cluster.world.sandboxes.served.values()][0]?.process.id ?? '';
+    await cluster.api('drainWorker', { worker });
+    await cluster.sleep(5_000);
+    expect(await cluster.api('getDrain', { worker })).toMatchObject({
+      waiting: [expect.stringMatching(/^shop: waiting for a queued call/)],
+      killed: [],
+    });
+    await cluster.sleep(JOB_MS + 30_000);
+    expect(await cluster.api('getDrain', { worker })).toMatchObject({
+      phase: 'drained',
+      killed: [expect.stringMatching(/^shop: warning: sandbox \S+ was killed: .*SIGTERM.*queueTimeout/)],
+    });
+  });
+});
+
 it.each([0, 5, 20, 100])('two secrets in a full quota both start, %i ms apart', async (apartMs) => {
   const cluster = new Cluster();
   await cluster.run(async () => {

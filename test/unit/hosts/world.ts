@@ -103,6 +103,7 @@ export class World {
           moving: 0,
           finishing: 0,
           waiting: [],
+          killed: [],
         } as const;
         return { ...idle, ...this.drains.get(host.address) };
       },

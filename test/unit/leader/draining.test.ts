@@ -39,6 +39,7 @@ describe('a worker that is drained', () => {
       left: 2,
       moving: 2,
       finishing: 0,
+      killed: [],
       waiting: [],
     });
     stage.batches.length = 0;

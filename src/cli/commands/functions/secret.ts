@@ -190,9 +190,7 @@ async function change(
     () => context.progress(`${name}: starting sandboxes with the new secrets …`),
     SLOW_MS,
   );
-  const reply = await context
-    .withClient(call)
-    .finally(() => clearTimeout(timer));
+  const reply = await context.withClient(call).finally(() => clearTimeout(timer));
   if (reply.trialSkipped !== '')
     context.progress(`${name}: stored without a trial start: ${reply.trialSkipped}`);
   tellNotices(

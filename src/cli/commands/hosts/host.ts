@@ -6,6 +6,7 @@ import { systemClock } from '../../../os/clock.ts';
 import { ApiClient, type AuthorityState, type Host, type HostProgress } from '../../../api/client/client.ts';
 import { DEFAULT_PORTS } from '../../../config/jail-network.ts';
 import { BatonError, isTransient } from '../../../lib/errors.ts';
+import { killWarner } from '../../../lib/holds.ts';
 import { joinHostPort } from '../../../lib/host-port.ts';
 import { limits } from '../../../lib/limits.ts';
 import { durationText } from '../../../lib/quantities.ts';
@@ -152,8 +153,11 @@ async function remove(context: Context, address: string, force: boolean): Promis
         return ask(second).catch((later: unknown) => Promise.reject(isTransient(error) ? error : later));
       });
     };
-    const lineOf = ({ done, state, waitsFor }: HostProgress): string | undefined =>
-      done ? undefined : waitsFor && `${address}: ${state}, waiting for ${waitsFor}`;
+    const warnOfKills = killWarner(context.progress);
+    const lineOf = ({ done, state, waitsFor, killed }: HostProgress): string | undefined => {
+      warnOfKills(killed);
+      return done ? undefined : waitsFor && `${address}: ${state}, waiting for ${waitsFor}`;
+    };
     return follow(context, begun, read, lineOf, ({ live }) => live === true).finally(() => others?.close());
   });
   context.value({ address, removed: true }, () => `${address} removed\n`);

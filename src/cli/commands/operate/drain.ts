@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import { systemClock } from '../../../os/clock.ts';
 import type { ApiClient, Drain } from '../../../api/client/client.ts';
 import { BatonError, isTransient } from '../../../lib/errors.ts';
+import { isHoldText, killWarner } from '../../../lib/holds.ts';
 import { Obstacle, until, type Attempt } from '../../../lib/waiting.ts';
 import type { Context } from '../../context.ts';
 import { duration } from '../../arguments/flags.ts';
@@ -15,13 +16,13 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 const CALL_TIMEOUT_MS = 10_000;
 
 interface DrainFlags {
-  readonly timeout: number;
+  readonly timeout?: number;
   readonly wait: boolean;
 }
 
 const HELP = `
 Each replacement starts first, and takes over in one step, so a function never serves from more than its max. The old sandbox stops after its \
-last request.
+last request. A function with one instance stops first instead, when its work has ended. Without --timeout, the 60s begin after that.
 
 A drain survives the timeout, a restart of the worker and a change of leader; baton get workers shows its progress. baton uncordon and \
 baton cordon cancel it, and the remaining sandboxes stay.
@@ -33,9 +34,10 @@ export function addDrainCommand(program: UserCommand): void {
     .description('cordon a worker and move its sandboxes to other workers')
     .argument('<worker>', 'worker ID')
     .addOption(
-      new Option('--timeout <time>', 'how long to wait for the drain to finish')
-        .argParser(duration('--timeout'))
-        .default(DEFAULT_TIMEOUT_MS, '60s'),
+      new Option(
+        '--timeout <time>',
+        'how long to wait for the drain to finish (default: 60s, see below)',
+      ).argParser(duration('--timeout')),
     )
     .option('--no-wait', 'return immediately; the drain continues until the worker is cordoned or uncordoned')
     .addHelpText('after', HELP)
@@ -57,19 +59,27 @@ function shown({ worker, phase, left, moving, finishing, waiting }: Drain): obje
 }
 
 /**
+ * @param given the user's timeout. The default one begins again while a sandbox delays its replacement
  * @throws BatonError if the drain was ended by another command, or with the reasons for the delay if the time
  *   is up
  */
-function watch(context: Context, client: ApiClient, begun: Drain, timeoutMs: number): Promise<Drain> {
+function watch(context: Context, client: ApiClient, begun: Drain, given: number | undefined): Promise<Drain> {
+  const timeoutMs = given ?? DEFAULT_TIMEOUT_MS;
+  const warnOfKills = killWarner(context.progress);
   let last: Drain | undefined;
+  let endMs = systemClock.now() + timeoutMs;
   const attempt = async (): Promise<Attempt<Drain>> => {
     const drain = (last = last === undefined ? begun : await ask(client, last));
+    warnOfKills(drain.killed);
     if (drain.phase === 'drained') return drain;
     if (drain.phase === 'none' || drain.phase === 'dead') throw ended(drain);
-    return new Obstacle(`${drain.worker}: ${progress(drain)}`, () => late(drain, timeoutMs));
+    const isHeld = drain.phase === 'draining' && drain.waiting.some(isHoldText);
+    if (isHeld && given === undefined) endMs = systemClock.now() + timeoutMs;
+    if (systemClock.now() >= endMs) throw late(drain, timeoutMs);
+    return new Obstacle(`${drain.worker}: ${progress(drain)}`);
   };
-  const everyMs = (waitedMs: number): number => Math.min(POLL_MS, timeoutMs - waitedMs);
-  return until(systemClock, attempt, { everyMs, timeoutMs, progress: context.progress });
+  const everyMs = (): number => Math.min(POLL_MS, endMs - systemClock.now());
+  return until(systemClock, attempt, { everyMs, progress: context.progress });
 }
 
 /** Without a leader the last known progress is kept. */

@@ -24,6 +24,7 @@ import {
   type Sandbox,
   type WorkerNode,
 } from '../nodes.ts';
+import { heldBy } from '../sandboxes/awaited.ts';
 import { noteDrain } from '../sandboxes/move-reasons.ts';
 import { hastenRound } from '../scaling/rounds.ts';
 import type { LeaderState } from '../state.ts';
@@ -50,6 +51,7 @@ export function noteDraining(s: LeaderState, node: WorkerNode): void {
   if (node.drainTold === 'draining' && node.state !== 'dead')
     s.event('draining', node.id, `drain stopped with ${sandboxes(node.placed.size)} left`);
   edit(node).drainTold = 'nothing';
+  edit(node).drainKills = [];
 }
 
 /** Writes the events `draining` and `drained`, each once for a drain. */
@@ -82,8 +84,9 @@ export function drainOf(s: LeaderState, worker: WorkerId, isForRestart = false):
   const node = s.cluster.workers.get(worker);
   const phase = phaseOf(s, node);
   if (phase === undefined) return undefined;
+  const killed = node?.drainKills ?? [];
   if (node === undefined || phase !== 'draining')
-    return { worker, phase, left: node?.placed.size ?? 0, moving: 0, finishing: 0, waiting: [] };
+    return { worker, phase, left: node?.placed.size ?? 0, moving: 0, finishing: 0, waiting: [], killed };
   const left = [...node.placed.values()].filter((placed) => !isForRestart || !isPinned(s, placed));
   const leaving = new Map<RevisionNode, number>();
   let finishing = 0;
@@ -94,9 +97,10 @@ export function drainOf(s: LeaderState, worker: WorkerId, isForRestart = false):
   }
   let moving = 0;
   const waiting = node.state === 'silent' ? [`${worker} is not reporting`] : [];
+  waiting.push(...holdsOf(s, left));
   for (const [fn, count] of leaving) {
     moving += Math.min(count, startingElsewhere(fn));
-    const line = lineOf(s, fn);
+    const line = heldBy(s, fn.record) === undefined ? lineOf(s, fn) : undefined;
     if (line !== undefined && waiting.length < limits.drainReasons) waiting.push(line);
   }
   waiting.push(...new Set(left.flatMap((placed) => lineOfTask(s, placed) ?? [])));
@@ -107,7 +111,19 @@ export function drainOf(s: LeaderState, worker: WorkerId, isForRestart = false):
     moving,
     finishing,
     waiting: waiting.slice(0, limits.drainReasons),
+    killed,
   };
+}
+
+/** Names the work in these sandboxes that delays their replacements. The command waits as long as that lasts. */
+function holdsOf(s: LeaderState, left: readonly Sandbox[]): string[] {
+  const records = left.flatMap((placed) =>
+    placed.kind === 'server' ? (s.revisions.peek(placed.revision)?.record ?? []) : [],
+  );
+  return [...new Set(records)].flatMap((record) => {
+    const hold = heldBy(s, record);
+    return hold === undefined ? [] : `${record.name}: ${hold}`;
+  });
 }
 
 /**

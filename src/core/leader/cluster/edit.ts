@@ -36,6 +36,7 @@ export function edit(
   | 'volumeHost'
   | 'soundSinceMs'
   | 'infoMs'
+  | 'drainKills'
   | 'drainTold'
 >;
 export function edit(

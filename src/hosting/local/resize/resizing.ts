@@ -3,6 +3,7 @@ import { systemClock } from '../../../os/clock.ts';
 import { ApiClient } from '../../../api/client/client.ts';
 import { loadLocalCluster } from '../../../config/cluster.ts';
 import { BatonError, isTransient } from '../../../lib/errors.ts';
+import { isHoldText } from '../../../lib/holds.ts';
 import { Obstacle, until, type Attempt } from '../../../lib/waiting.ts';
 import { clientIdentity } from '../certificates.ts';
 import type { Launch } from '../launch.ts';
@@ -41,8 +42,9 @@ export async function repeat<T extends object | true>(
   const once = async (): Promise<Attempt<T>> => {
     const outcome = await attempt(client).catch(orWait);
     if (!(outcome instanceof Obstacle)) return outcome;
-    // An obstacle that returns, after an election for example, is no progress.
-    if (!seen.has(outcome.line)) changedMs = performance.now();
+    // An obstacle that returns, after an election for example, is no progress. The work in a function's only
+    // sandbox has its own time limit.
+    if (!seen.has(outcome.line) || isHoldText(outcome.line)) changedMs = performance.now();
     seen.add(outcome.line);
     if (performance.now() - changedMs <= PATIENCE_MS) return new Obstacle(`${step}: ${outcome.line} …`);
     throw new BatonError('timeout', `${step}: no progress for ${PATIENCE_MS / 1_000} s: ${outcome.line}`, {

@@ -1938,6 +1938,8 @@ export interface Drain {
   readonly finishing: number;
   /** Up to eight reasons why the other sandboxes cannot move yet. */
   readonly waiting: readonly string[];
+  /** Warnings of up to eight sandboxes that did not exit in time during this drain. */
+  readonly killed: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3253,7 +3255,11 @@ export interface HostProgress {
     | boolean
     | undefined;
   /** Of the host, except in a removal. */
-  readonly address?: string | undefined;
+  readonly address?:
+    | string
+    | undefined;
+  /** As in Drain, for the host's worker. */
+  readonly killed: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -18794,7 +18800,7 @@ export const GetDrainRequest: MessageFns<GetDrainRequest> = {
 };
 
 function createBaseDrain(): Drain {
-  return { worker: "", phase: "", left: 0, moving: 0, finishing: 0, waiting: [], _unknownFields: {} };
+  return { worker: "", phase: "", left: 0, moving: 0, finishing: 0, waiting: [], killed: [], _unknownFields: {} };
 }
 
 export const Drain: MessageFns<Drain> = {
@@ -18816,6 +18822,9 @@ export const Drain: MessageFns<Drain> = {
     }
     for (const v of message.waiting) {
       writer.uint32(50).string(v!);
+    }
+    for (const v of message.killed) {
+      writer.uint32(58).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -18887,6 +18896,14 @@ export const Drain: MessageFns<Drain> = {
             }
 
             message.waiting.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.killed.push(reader.string());
             continue;
           }
         }
@@ -30604,6 +30621,7 @@ function createBaseHostProgress(): HostProgress {
     replicas: [],
     live: undefined,
     address: undefined,
+    killed: [],
     _unknownFields: {},
   };
 }
@@ -30633,6 +30651,9 @@ export const HostProgress: MessageFns<HostProgress> = {
     }
     if (message.address !== undefined) {
       writer.uint32(66).string(message.address);
+    }
+    for (const v of message.killed) {
+      writer.uint32(74).string(v!);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -30720,6 +30741,14 @@ export const HostProgress: MessageFns<HostProgress> = {
             }
 
             message.address = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.killed.push(reader.string());
             continue;
           }
         }
