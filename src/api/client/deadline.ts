@@ -18,13 +18,13 @@ export class Deadline {
     this.#atMs = performance.now() + this.timeoutMs;
   }
 
-  /** Calls `expire` when the deadline passes, unless the result has been disposed of. */
-  watch(expire: () => void): Disposable {
+  /** Calls `expire` when the deadline passes. Returns a function that cancels that. */
+  watch(expire: () => void): () => void {
     const check = (): void => {
       if (this.leftMs > 0) timer = setTimeout(check, this.leftMs);
       else expire();
     };
     let timer = setTimeout(check, Math.max(0, this.leftMs));
-    return { [Symbol.dispose]: () => clearTimeout(timer) };
+    return () => clearTimeout(timer);
   }
 }

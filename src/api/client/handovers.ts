@@ -24,19 +24,21 @@ export interface Handover {
   readonly progress: ((line: string) => void) | undefined;
 }
 
-/** Errors of the reads are ignored: the call works without them, as for a function that does not exist yet. */
+/** Runs the call. Errors of the reads are ignored, as for a function that does not exist yet. */
 export async function throughHandover<T>(handover: Handover, call: () => Promise<T>): Promise<T> {
   const beganMs = performance.now();
   const reportKills = watchKills(handover);
+  const unwatchHolds = watchHolds(handover);
   try {
-    using _holds = watchHolds(handover);
     return await call();
   } finally {
+    unwatchHolds();
     if (performance.now() - beganMs >= QUICK_MS) await reportKills().catch(() => undefined);
   }
 }
 
-function watchHolds({ name, deadline, read, progress }: Handover): Disposable {
+/** Polls the function's holds, and returns a function that ends that. */
+function watchHolds({ name, deadline, read, progress }: Handover): () => void {
   const reported = new Set<string>();
   let isOver = false;
   const look = async (): Promise<void> => {
@@ -49,11 +51,9 @@ function watchHolds({ name, deadline, read, progress }: Handover): Disposable {
   };
   const everyMs = Math.min(LOOK_EVERY_MS, deadline.timeoutMs / 3);
   const timer = setInterval(() => void look().catch(() => undefined), everyMs);
-  return {
-    [Symbol.dispose]: () => {
-      isOver = true;
-      clearInterval(timer);
-    },
+  return () => {
+    isOver = true;
+    clearInterval(timer);
   };
 }
 

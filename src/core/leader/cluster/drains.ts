@@ -115,7 +115,7 @@ export function drainOf(s: LeaderState, worker: WorkerId, isForRestart = false):
   };
 }
 
-/** Names the work in these sandboxes that delays their replacements. The command waits as long as that lasts. */
+/** Names the work in these sandboxes that delays their replacements. The command waits for it. */
 function holdsOf(s: LeaderState, left: readonly Sandbox[]): string[] {
   const records = left.flatMap((placed) =>
     placed.kind === 'server' ? (s.revisions.peek(placed.revision)?.record ?? []) : [],
