@@ -11,10 +11,11 @@ const WORK_MS = 16_000;
 const WAIT_MS = 60_000;
 const KILL = /was killed.*exit at SIGTERM, or raise its timeout.*queueTimeout/;
 
-/** Without `SAVE_MS`, a timer keeps the process running, as a database pool does. */
+/** Without `SAVE_MS`, a timer keeps the first version running, as a database pool does. */
 const AT_SIGTERM = `process.on('SIGTERM', () => {
   console.log('SIGTERM');
-  if (process.env.SAVE_MS === undefined) setInterval(() => {}, 1000);
+  if (process.env.VERSION !== '1') process.exit(0);
+  else if (process.env.SAVE_MS === undefined) setInterval(() => {}, 1000);
   else setTimeout(() => (console.log('saved'), process.exit(0)), Number(process.env.SAVE_MS));
 });`;
 const SOURCES = {
@@ -121,6 +122,8 @@ describe.concurrent('a handover', () => {
   it('in a drain serves all visitors', async () => {
     expect(await failuresDuring('drained', () => cluster.json('drain', 'w2'))).toEqual([]);
     await untilKillIsNamed('drained');
+    // Its next sandbox would delay the end of the cluster.
+    await cluster.json('delete', 'drained');
   });
 
   it('waits for the work of waitUntil, even beyond the time of a program', async () => {

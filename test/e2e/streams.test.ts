@@ -163,24 +163,17 @@ describe('a stream of a sandbox that is withdrawn', () => {
     expect(await job.end).toBe('cut');
   });
 
-  it('with stopFirst is ended in time for a caller, and the deployment names it until then', async () => {
+  it('with stopFirst is ended in time for a caller by a rollback, which names it until then', async () => {
     const flags = ['--stop-first', '--set', 'queueTimeout=10s'];
-    await deploy('single', 'old', 600_000, ...flags);
+    await deploy('single', 'good', 600_000, ...flags);
+    await deploy('single', 'bad', 600_000, ...flags);
     const file = await stream('single/file');
-    const deployed = cluster.run(
-      'deploy',
-      join(directory, 'single.mjs'),
-      '--env',
-      'N=2',
-      ...flags,
-      '--timeout',
-      '10m',
-    );
-    const wait = 'waiting for an open stream in a stopping sandbox of revision 1';
+    const rolledBack = cluster.run('rollback', 'single');
+    const wait = 'waiting for an open stream in a stopping sandbox of revision 2';
     await until('the wait', async () => (await cluster.run('status')).stdout.includes(wait));
-    expect((await stream('single/events')).first).toBe('old');
+    expect((await stream('single/events')).first).toBe('good');
     expect(await file.end).toBe('cut');
-    expect((await deployed).stderr).toContain(wait);
+    expect((await rolledBack).stderr).toContain(wait);
   });
 
   it('is UNAVAILABLE to a caller of gRPC, also if it has no answer yet', async () => {
