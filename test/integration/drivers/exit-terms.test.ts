@@ -44,6 +44,12 @@ describe.concurrent('the work of waitUntil', () => {
     expect(await endOf(id)).toEqual(['drained', 'done', 'saved']);
   });
 
+  test('does not keep a handler running whose listener has finished', async () => {
+    const id = await working('sleep(500)', `await sleep(600); console.log('saved');`);
+    bench.driver.drain(id, LONG_MS, false, { leastMs: LONG_MS, workMs: LONG_MS });
+    expect(await endOf(id)).toEqual(['drained', 'saved']);
+  });
+
   test('that hangs is killed after its timeout', async () => {
     const id = await working('new Promise(() => {})');
     bench.driver.drain(id, 3_000, false, { leastMs: 3_000, workMs: 1_000 });
