@@ -10,7 +10,16 @@ import type { UpstreamRequest } from '../../../src/ports/upstream.ts';
 import { CallCluster } from '../calls/cluster.ts';
 import type { Scripted } from '../sim-http.ts';
 import { versionOf, type SimReply } from '../sim-sandboxes.ts';
-import { AppHistory, during, span, TIMES, type Fault, type History, type Run } from './history.ts';
+import {
+  AppHistory,
+  CONCURRENCY,
+  during,
+  span,
+  TIMES,
+  type Fault,
+  type History,
+  type Run,
+} from './history.ts';
 import { nameOf, type Feature, type Flaw, type Scenario } from './scenario.ts';
 
 export const SESSION_HEADER = 'x-session';
@@ -83,7 +92,7 @@ export class ServiceCluster extends CallCluster {
       ...(app.has('max') && { max: 1 }),
       ...(app.has('stopFirst') ? { stopFirst: true } : app.has('paused') && { keepPausedMs: 600_000 }),
       ...(app.has('sessions') && { affinityHeader: SESSION_HEADER }),
-      ...(app.has('concurrency') && { concurrency: 10 }),
+      ...(app.has('concurrency') && { concurrency: CONCURRENCY }),
       ...(app.has('program') && { runtime: 'program', entry: '', command: ['serve'] }),
     };
   }

@@ -98,6 +98,9 @@ export const TIMES = {
   slowExitMs: 5_000,
 } as const;
 
+/** The limit of a function with the feature `concurrency`. */
+export const CONCURRENCY = 10;
+
 export class AppHistory {
   readonly name: string;
   readonly has: (feature: AppFeature) => boolean;
