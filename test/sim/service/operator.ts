@@ -92,7 +92,7 @@ export class Operator {
     if (kind === 'secret' || kind === 'restart') return chosen;
     const earlier = [...this.#numbers.keys()].findLast((version) => !chosen.includes(version));
     if (earlier === undefined) return undefined;
-    if (kind === 'rollback') return [earlier];
+    if (kind === 'rollback' || kind === 'traffic') return [earlier];
     return this.#app.has('stopFirst') ? undefined : [earlier, ...chosen.slice(0, 1)];
   }
 
@@ -133,8 +133,8 @@ export class Operator {
     const common = { requestId, begunAt: (await this.#call('beginCommand', {})).begunAt };
     const numbers = versions.map((version) => this.#numbers.get(version) ?? 0);
     if (kind === 'rollback') return this.#call('rollbackFunction', { ...common, name, to: numbers[0] });
-    if (kind === 'split') {
-      const traffic = Object.fromEntries(numbers.map((number) => [number, 50]));
+    if (kind === 'split' || kind === 'traffic') {
+      const traffic = Object.fromEntries(numbers.map((number) => [number, 100 / numbers.length]));
       return this.#call('routeFunction', { ...common, name, traffic, tags: {} });
     }
     const keys = this.#cluster.keysOf(this.#app, versions.join());

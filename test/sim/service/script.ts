@@ -24,6 +24,7 @@ function actionOf({ kind, app, stream }: Step): string {
     untried: `baton deploy ${name} --no-trial`,
     rollback: `baton rollback ${name}`,
     split: `baton traffic ${name}, half to an earlier revision`,
+    traffic: `baton traffic ${name}, all to an earlier revision`,
     secret: `baton secret set ${name}`,
     restart: `baton restart ${name}`,
     drain: `the worker of ${name} is drained for a while`,
