@@ -21,7 +21,9 @@ function mustServe(history: History, app: AppHistory, atMs: number): boolean {
   const choice = app.choices.at(-1);
   const command = choice && commandOf(app, choice);
   if (choice === undefined || command === undefined) return app.canStart(app.chosenAt(atMs), span(0, atMs));
-  if (!app.canStart(choice.versions, span(command.fromMs, atMs))) return false;
+  const since = span(command.fromMs, atMs);
+  const failures = app.flawsOf(choice.versions, since).filter((flaw) => flaw === 'failsOnce').length;
+  if (failures > 1 || !app.canStart(choice.versions, since)) return false;
   const others = history.apps.reduce(
     (sum, one) => sum + (one === app ? 0 : one.min * revisionsOf(one, atMs)),
     0,
