@@ -13,7 +13,7 @@ import { drawPlainScenario, drawScenario, type Scenario } from './scenario.ts';
  * test/mutants/scaling/service.ts.
  */
 const FINDS = [
-  123, 134, 159, 235, 367, 449, 498, 696, 976, 979, 1173, 1193, 1532, 1828, 1893, 2742, 2907, 1310017,
+  123, 134, 159, 235, 273, 367, 449, 498, 696, 976, 979, 1173, 1193, 1532, 1828, 1893, 2742, 2907, 1310017,
   1310089,
 ];
 
