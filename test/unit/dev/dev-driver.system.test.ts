@@ -11,6 +11,7 @@ it('a sandbox has only the least time of stopFirst, also for its background work
   const options = {
     directory: temporaryDirectory(),
     stemCells: 0,
+    host: '127.0.0.1',
     ports,
     clock: manualClock(),
     random: prng(1),
