@@ -85,6 +85,12 @@ describe('a rollback of code that hangs', () => {
     expect(longestWaitMs).toBeGreaterThan(QUEUE_TIMEOUT_MS / 2);
   });
 
+  it('names a write as a request until it cuts it', async () => {
+    const work: Work = { kind: 'POST', does: HANGS };
+    const { waitingFor } = await playHandover({ command: 'rollback', work, readsStatusMs: 5_000 });
+    expect(waitingFor?.join()).toContain('waiting for a request without a response');
+  });
+
   it('sends the hung safe requests to the earlier code', async () => {
     const { works } = await served(4_000, { command: 'rollback', keys: LONG_TIMEOUT, work: hung('GET') });
     expect(Object.keys(works)).toEqual(['200']);

@@ -27,6 +27,8 @@ export interface Handover {
   readonly exitMs?: number;
   /** The leader is killed this long after the command began. */
   readonly killsLeaderMs?: number;
+  /** The function's status is read this long after the command began. */
+  readonly readsStatusMs?: number;
 }
 
 type Counts = Record<string, number>;
@@ -40,6 +42,8 @@ export interface Outcome {
   longestWaitMs: number;
   /** By status, or `cut`, or for queued calls by their attempts. */
   readonly works: Counts;
+  /** From the status, with `readsStatusMs`. */
+  waitingFor?: readonly string[] | undefined;
 }
 
 function count(into: Counts, key: string): void {
@@ -62,7 +66,7 @@ class Shop extends CallCluster {
 
   async play(): Promise<void> {
     const { world, outcome } = this;
-    const { work, exitMs = 3, killsLeaderMs } = this.#handover;
+    const { work, exitMs = 3, killsLeaderMs, readsStatusMs } = this.#handover;
     await this.sleep(4_000);
     await this.#deploy('1');
     await this.sleep(1_000);
@@ -76,12 +80,17 @@ class Shop extends CallCluster {
     void this.#repeat(1_000, () => this.#visit());
     if (killsLeaderMs !== undefined)
       void this.sleep(killsLeaderMs).then(() => world.leader()?.process?.kill());
+    if (readsStatusMs !== undefined) void this.sleep(readsStatusMs).then(() => this.#readStatus());
     const sinceMs = world.nowMs;
     outcome.result = await this.#command();
     outcome.commandMs = world.nowMs - sinceMs;
     await this.sleep(2_000);
     this.#isOver = true;
     await Promise.race([Promise.all(this.#open), this.sleep(180_000)]);
+  }
+
+  async #readStatus(): Promise<void> {
+    this.outcome.waitingFor = (await this.api('getFunction', { name })).scale?.waitingFor;
   }
 
   async #command(): Promise<string> {

@@ -35,9 +35,14 @@ export function mayCutRequests(s: LeaderState, { revision }: Placed): boolean {
   return node !== undefined && isRolledBack(s, node);
 }
 
+/** Returns whether any data plane has a queued call in the sandbox, or else a request without a response. */
+export function reportedHold(s: LeaderState, { id }: Placed): Hold | undefined {
+  const holds = s.liveDataPlanes().map((dataPlane) => dataPlane.holds.get(id)?.heldBy);
+  return holds.includes('call') ? 'call' : holds.find((hold) => hold !== undefined);
+}
+
 /** Returns the work in the sandbox that must not be cut, at any data plane. */
 export function holdOn(s: LeaderState, placed: Placed): Hold | undefined {
-  const holds = new Set(s.liveDataPlanes().map((dataPlane) => dataPlane.holds.get(placed.id)?.heldBy));
-  if (holds.has('call')) return 'call';
-  return holds.has('request') && !mayCutRequests(s, placed) ? 'request' : undefined;
+  const hold = reportedHold(s, placed);
+  return hold === 'request' && mayCutRequests(s, placed) ? undefined : hold;
 }
