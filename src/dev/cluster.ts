@@ -38,7 +38,7 @@ export interface DevClusterOptions {
   /** Replaces the timeout of every function. */
   readonly requestTimeoutMs: number | undefined;
   readonly logger: Logger;
-  /** Gets the output of sandboxes, after the function's name. */
+  /** Gets the output of sandboxes, and the work for which a reload waits, after the function's name. */
   readonly onLine: (line: string) => void;
   readonly onFatal: (error: Error) => void;
 }

@@ -103,6 +103,22 @@ require('node:http').createServer((_, response) => response.end('${body}')).list
   await expect.poll(body).toBe('second');
 });
 
+it('names the open work for which a reload with stopFirst waits', async () => {
+  const streaming = (body: string): string => `require('node:http').createServer(({ url }, response) =>
+  url === '/endless' ? response.write('first chunk') : response.end('${body}')).listen(process.env.PORT);`;
+  const body = async (): Promise<string> => (await http(web)).body;
+  folder.write({
+    'baton.yaml': 'name: web\npath: streaming\ncommand: [node, serve.cjs]\nstopFirst: true',
+    'streaming/serve.cjs': streaming('old'),
+  });
+  await expect.poll(body).toBe('old');
+  const endless = await fetch(`${web}/endless`);
+  folder.write({ 'streaming/serve.cjs': streaming('new') });
+  await dev.line('web: waiting for an open stream');
+  await endless.body?.cancel();
+  await expect.poll(body).toBe('new');
+});
+
 it('does not start below itself, whichever command of a function starts it', async () => {
   // The inner one has no function, so that a failure of this test does not repeat without end.
   const command = [process.execPath, batonProgram(), 'dev', 'absent.js'];

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ApiClient } from '../../api/client/client.ts';
 import { dashboardUrl } from '../../lib/dashboard-url.ts';
+import { isHoldText } from '../../lib/holds.ts';
 import { until } from '../../lib/waiting.ts';
 import { ArtifactCache } from '../../sandbox/artifacts/artifact-cache.ts';
 import { FileArtifactStore } from '../../adapters/artifact-file/artifact-file.ts';
@@ -60,7 +61,11 @@ export async function startDevCluster(wanted: DevClusterOptions): Promise<DevClu
   await worker.start();
   const dataPlane = await devDataPlane(options, broker, callStore);
   await dataPlane.start();
-  const client = new ApiClient({ servers: [grpc], token: TOKENS.api, timeoutMs: 30_000 });
+  // With `stopFirst`, the old code serves until its work has ended, and a save would seem to have no effect.
+  const progress = (line: string): void => {
+    if (isHoldText(line)) options.onLine(line);
+  };
+  const client = new ApiClient({ servers: [grpc], token: TOKENS.api, timeoutMs: 30_000, progress });
   const isReady = async (): Promise<boolean> =>
     dataPlane.isReady && (await client.call('listWorkers', {})).rows.length > 0;
   await until(systemClock, isReady, { everyMs: 10 });
