@@ -179,7 +179,7 @@ export const TIMEOUT_STATUS = 124;
 export interface ProcfileFacts {
   /** The names of the commands that run in bash where there is one. */
   readonly inBash?: readonly string[] | undefined;
-  /** The names of the processes to which the user has given no count. */
+  /** The names of the processes that got an instance without a count, as they did up to 0.12. */
   readonly uncounted?: readonly string[] | undefined;
 }
 

@@ -51,7 +51,7 @@ it.runIf(isOnPath('redis-server'))(
       'jobs/Procfile': 'worker: celery -A tasks worker --concurrency 1\n',
     });
     const deploy = (variable: string): Promise<unknown> =>
-      cluster.json('deploy', folder.at('jobs'), '--env', variable);
+      cluster.json('deploy', folder.at('jobs'), '--scale', 'worker=1', '--env', variable);
     const logged = (pattern: string): Promise<string> =>
       until(
         pattern,

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { batonProgram } from '../../src/hosting/package-root.ts';
 import { LAST_RELEASE, previousProgram } from '../../cluster/testbed/previous-release.ts';
-import type { Sandbox } from '../../src/api/client/client.ts';
+import type { ProcessState, Sandbox } from '../../src/api/client/client.ts';
 import {
   AWKWARD_PROGRAMS,
   POLLER,
@@ -38,15 +38,16 @@ async function forEach<Item>(items: readonly Item[], work: (item: Item) => Promi
 
 /** Waits until its polling process has been started twice more, or stays stopped. */
 async function restartsOf(cluster: TestCluster, name: string): Promise<string> {
-  const described = async (): Promise<string> => JSON.stringify(await cluster.json('describe', name));
-  if (!(await described()).includes(`"${POLLER}"`)) return '';
+  const count = async (): Promise<number | undefined> => {
+    const { processes = [] } = await cluster.json<{ processes?: ProcessState[] }>('describe', name);
+    return processes.find((one) => one.name === POLLER)?.count;
+  };
+  if ((await count()) === undefined) return '';
   const batches = async (): Promise<number> =>
     (await cluster.run('logs', name)).stdout.split('one batch').length;
   const before = await batches();
   const outcome = async (): Promise<string | false> =>
-    (await described()).includes('not restarted')
-      ? 'stays stopped'
-      : (await batches()) >= before + 2 && 'restarted';
+    (await count()) === 0 ? 'stays stopped' : (await batches()) >= before + 2 && 'restarted';
   return until(`the restarts of ${name}`, outcome, 2 * WAIT_MS);
 }
 
@@ -130,11 +131,14 @@ it.for([
       expect.soft(await observe(cluster, name, program), `${name}, as stored`).toEqual(stored);
 
       const revisions = await revisionsOf(name);
-      await deploy(batonProgram(), name);
-      expect.soft(await revisionsOf(name), `the revisions of ${name}`).toBe(revisions);
+      const { counts = [] } = program;
+      if (counts.length > 0) await expect(deploy(batonProgram(), name)).rejects.toThrow(counts.join(' '));
+      await deploy(batonProgram(), name, ...counts);
+      const added = program.counts === undefined ? 0 : 1;
+      expect.soft(await revisionsOf(name), `the revisions of ${name}`).toBe(revisions + added);
       expect.soft(await observe(cluster, name, program), `${name}, deployed again`).toEqual(stored);
 
-      await deploy(batonProgram(), name, '--name', `new-${name}`);
+      await deploy(batonProgram(), name, '--name', `new-${name}`, ...counts);
       expect
         .soft(await observe(cluster, `new-${name}`, program), `${name}, under a new name`)
         .toEqual(stored);

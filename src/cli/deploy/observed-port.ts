@@ -79,14 +79,17 @@ export function movedServer(document: Document): Remedy | undefined {
   const commandOf = ({ command = [] }: Document): readonly string[] => command as readonly string[];
   const isIn = (one: Document): boolean =>
     LISTEN_ON_PORT.every((word) => commandOf(one).join().includes(word));
-  const [program = '', ...args] = commandOf(document);
+  const command = commandOf(document);
   const flags = LISTEN_ON_PORT.map(shellQuoted).join(' ');
-  // The command is either Node itself, or a shell script that ends by executing Node.
-  const moved =
-    program === 'node'
-      ? [...LISTEN_ON_PORT, ...args]
-      : args.map((word) => word.replace('; exec node ', (start) => `${start}${flags} `));
-  const keys = { command: [program, ...moved] };
+  // The command is either Node itself, or a shell script that ends by executing Node or its own arguments.
+  let at = 0;
+  while (command[at] === 'sh' && command[at + 2]?.endsWith('exec "$@"') === true) at += 4;
+  const keys = {
+    command:
+      command[at] === 'node'
+        ? command.toSpliced(at + 1, 0, ...LISTEN_ON_PORT)
+        : command.map((word) => word.replace('; exec node ', (start) => `${start}${flags} `)),
+  };
   if (isIn(document) || !isIn(keys)) return undefined;
   const text =
     'its server is moved there; listen on process.env.PORT to avoid this wait; if it is only slow, use --start-timeout 2m';

@@ -9,19 +9,14 @@
  */
 import { basename } from 'node:path';
 import { NO_STEPS } from '../builds/step.ts';
-import { ownFiles } from '../files/own-files.ts';
-import { codeOf } from '../files/source.ts';
 import { processLines } from '../tasks/commands.ts';
 import { withScripts } from '../tasks/lines.ts';
 import type { Finding, Row } from './kind.ts';
 import type { Project } from './project.ts';
-import { hasHandler, hasPage } from './servers.ts';
+import { hasHandler, hasPage, mayListen } from './servers.ts';
 import { procfileLine } from '../programs/procfile.ts';
 import { callsIn } from '../programs/shell-line.ts';
 
-const SOURCE = /\.(?:[cm]?[jt]sx?|py|go)$/;
-/** Matches source code that may listen on a port. Gin is named because it reads PORT by itself. */
-const MAY_LISTEN = /\bPORT\b|\.listen\(|\bListen(?:AndServe\w*)?\(|\bserve\w*\(|gin-gonic|\.Start\(":/;
 const NAMES_OUTPUT = /\b(?:dist|build|out|lib)\//;
 
 /**
@@ -57,7 +52,7 @@ export async function keepsFinding(project: Project, { kind }: Finding): Promise
   // A function that is already deployed as another kind keeps serving requests.
   if (deployed !== undefined && deployed.kind !== 'procfile') return true;
   if (!isOnlyProcess(project, kind) || hasPage(project) || (await hasHandler(project))) return true;
-  return ownFiles(project.directory).files.some((file) => SOURCE.test(file) && MAY_LISTEN.test(codeOf(file)));
+  return mayListen(project);
 }
 
 /** Whether the code that was detected as the server may really be the code of a background process. */

@@ -6,7 +6,8 @@
  */
 import { join, relative } from 'node:path';
 import { hasNodePackages } from '../builds/node/node-steps.ts';
-import { statOf } from '../files/source.ts';
+import { ownFiles } from '../files/own-files.ts';
+import { codeOf, statOf } from '../files/source.ts';
 import { pagesDirectory } from '../formats/site-directory.ts';
 import { listeningModule } from '../node/listening-module.ts';
 import { exportOf, mainOf, MODULE_EXTENSIONS } from '../node/manifest.ts';
@@ -21,6 +22,9 @@ const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
 const SERVERS = ['server', 'app', 'src/server', 'src/app'];
 /** The file servers that read $PORT. */
 const BUILD_SERVERS = new Set(['serve', 'http-server', 'sirv']);
+const SOURCE = /\.(?:[cm]?[jt]sx?|py|go)$/;
+/** Matches source code that may listen on a port. Gin is named because it reads PORT by itself. */
+const MAY_LISTEN = /\bPORT\b|\.listen\(|\bListen(?:AndServe\w*)?\(|\bserve\w*\(|gin-gonic|\.Start\(":/;
 
 /** Returns the file that package.json or a usual name makes the directory's entry. */
 export function firstFileOf(project: Project): string | undefined {
@@ -61,6 +65,16 @@ export function hasPage(project: Project): boolean {
 export function hasListeningModule(project: Project): boolean {
   const modules = [firstFileOf(project), moduleNamed(project, SERVERS)];
   return modules.some((file) => file !== undefined && listeningModule(file) !== undefined);
+}
+
+/** Whether any source file of the project has a sign of listening on a port. */
+export function mayListen({ directory }: Project): boolean {
+  return ownFiles(directory).files.some((file) => SOURCE.test(file) && MAY_LISTEN.test(codeOf(file)));
+}
+
+/** Whether the user's keys say that the function is a handler, so that no command of the project starts it. */
+export function declaresHandler({ request: { kind, formatKeys } }: Project): boolean {
+  return kind === 'module' || kind === 'lambda' || (formatKeys?.assets ?? formatKeys?.lambda) !== undefined;
 }
 
 /** Whether the first module may export a handler, a function that baton calls for each request. */

@@ -144,6 +144,7 @@ test.each([
 test.each([
   [['node', 'server.js'], true],
   [['sh', '-c', 'export PATH; exec node server.js'], true],
+  [['sh', '-c', 'export PATH; exec "$@"', 'sh', 'node', 'server.js'], true],
   [['python3', 'server.py'], false],
 ])('without jails, the server of %j is moved to $PORT, once: %s', (command, isMoved) => {
   const keys = movedServer({ command })?.keys ?? { command };

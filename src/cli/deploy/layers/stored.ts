@@ -25,13 +25,22 @@ export interface Stored {
   readonly settings: Document;
   /** The filled keys that the user set. It is undefined if the revision has no such list. */
   readonly setKeys?: readonly string[] | undefined;
+  /** The wanted number of instances of each background process that has any. */
+  readonly running?: ReadonlyMap<string, number>;
 }
 
 /** The keys that may have a value from the code of an earlier deployment. */
 const DETECTED_KEYS: ReadonlySet<string> = new Set(['concurrency', 'max', 'bufferBodyMiB']);
 
 export function storedOf(current: FunctionMessage | undefined): Stored | undefined {
-  return current?.spec && { settings: documentFromWire(current.spec), setKeys: current.setKeys?.keys };
+  if (current?.spec === undefined) return undefined;
+  // The leader's counts outrank the stored ones, because only they show that a task has finished.
+  const counts = new Map([
+    ...Object.entries(current.spec.processes).map(([name, { count = 1 }]) => [name, count] as const),
+    ...current.processes.map(({ name, count }) => [name, count] as const),
+  ]);
+  const running = new Map([...counts].filter(([, count]) => count > 0));
+  return { settings: documentFromWire(current.spec), setKeys: current.setKeys?.keys, running };
 }
 
 /** Returns the filled keys that the user did not set. */

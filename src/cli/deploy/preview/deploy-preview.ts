@@ -150,6 +150,7 @@ export async function describePreview(
           ...listed.filter((key) => values.has(key)),
           ...(await inheritedKeys(client, original, flags.inheritSecret)),
         ],
+        hasProcesses: flags.withProcesses === true,
         production,
         moveHosts: (keys) => withMovedHosts(keys, hosts, literal).document,
       };

@@ -1,8 +1,9 @@
 /**
  * The rules for the lines of a Procfile. They are a revision's background processes, and its release command,
- * which runs before a deployment. A line for which the user has not set a number of processes (a count) may
- * be a one-off command. It is finished after an early exit with status 0, and the function's record lists it
- * so that it is not started again (tasks/processes.ts in the leader).
+ * which runs before a deployment. In a revision of 0.12 or earlier, a line for which the user has not set a
+ * number of processes (a count) has one instance, and may be a one-off command. It is finished after an early
+ * exit with status 0, and the function's record lists it so that it is not started again (tasks/processes.ts
+ * in the leader). Later revisions give such a line a count of 0.
  *
  * The leader reads two facts from the revision key `packaging`: which lines run in bash, and which have no
  * count. They are in that key because every release of baton with background processes stores it, and because
