@@ -4,7 +4,8 @@
  *
  * The copy has no .git, no installed packages and no .tsbuildinfo. It omits earlier output only if Git
  * ignores that, and only in hidden directories and in usual ones such as dist (`earlierOutput` in
- * node-steps.ts). Under `baton dev` the function runs in such a copy, which is built again after each change.
+ * node-steps.ts), and in a site (earlier-site.ts).
+ * Under `baton dev` the function runs in such a copy, which is built again after each change.
  */
 import { createHash } from 'node:crypto';
 import {

@@ -137,24 +137,26 @@ export class FileChoice {
    */
   noteRest(bundled: readonly string[]): void {
     const { home } = this.#tree;
-    const places = [...bundled, ...this.#tree.contents.keys()];
+    const places = new Set([...bundled, ...this.#tree.contents.keys()]);
+    for (const place of places) places.add(dirname(place));
     for (const name of readdirSync(home)) {
       const path = join(home, name);
       if (name.startsWith('.') || ROUTINE.test(name) || FOR_PEOPLE_AND_TOOLS.test(name) || isLeftOut(path))
         continue;
       const stat = lstatSync(path);
       const isCode = /\.[cm]?[jt]sx?$/.test(name);
-      if (
-        !isCode &&
-        this.#own.of(path, stat.isDirectory()) !== 'ignored' &&
-        !places.some((place) => contains(path, place))
-      )
+      if (!isCode && this.#own.of(path, stat.isDirectory()) !== 'ignored' && !places.has(path))
         this.#leaveOut(path, stat, 'not named in the code');
     }
   }
 
   get notices(): readonly string[] {
-    const untracked = [...this.#untracked.values()].sort();
+    // The files that Git ignores may have been removed from the tree since they were added.
+    const used = new Set<string>();
+    if (this.#untracked.size > 0)
+      for (const [place, { kind }] of this.#tree.contents) if (kind !== 'directory') used.add(place);
+    for (const place of used) used.add(dirname(place));
+    const untracked = [...this.#untracked].flatMap(([place, name]) => (used.has(place) ? name : [])).sort();
     const taken = `packaged although in .gitignore: ${listed(untracked)}; to leave one out, add it to ${IGNORE_FILE}`;
     return [...this.#leftOutNotices(), ...(untracked.length > 0 ? [taken] : [])];
   }
@@ -165,7 +167,7 @@ export class FileChoice {
       one < other ? -1 : 1,
     )) {
       if (this.#tree.has(path)) continue;
-      byReason.set(reason, [...(byReason.get(reason) ?? []), this.#nameOf(path, isDirectory)]);
+      byReason.getOrInsert(reason, []).push(this.#nameOf(path, isDirectory));
     }
     if (byReason.size === 0) return [];
     const groups = [...byReason].map(([reason, names]) => `${listed(names)} (${reason})`);

@@ -109,7 +109,7 @@ function toRemove(secrets: readonly string[]): string {
 }
 
 /** Returns the .batonignore that decides about a path, and the line that matches only that path. */
-function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
+export function ruleFor(home: string, path: string): { readonly file: string; readonly line: string } {
   const isInside = contains(home, path);
   const name = isInside ? relative(home, path) : basename(path);
   // The .batonignore is named by its path from the working directory. If the user is in the root of a

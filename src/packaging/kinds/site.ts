@@ -6,13 +6,13 @@
  * A row's `detect` recognizes a directory, and its `plan` returns the steps that build it, and how the result
  * starts. `built` is the project in the directory in which its build has run.
  */
-import { existsSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { nodeSteps } from '../builds/node/node-steps.ts';
 import { NO_STEPS } from '../builds/step.ts';
 import { pagesDirectory, siteDirectory } from '../formats/site-directory.ts';
+import { GitIgnore } from '../files/git-ignore.ts';
 import { ownFiles } from '../files/own-files.ts';
-import { invalidPath } from '../files/source.ts';
+import { invalidPath, statOf } from '../files/source.ts';
 import type { Finding, Recipe, Row, Start } from './kind.ts';
 import type { Project } from './project.ts';
 import { hasOtherLanguage, hasPage, hasServer, pageScriptOf } from './servers.ts';
@@ -42,9 +42,17 @@ export function builtSite(built: Project, places: readonly string[] = []): Site 
 
 /** Returns the directories in which the build has created an index.html, the highest first. */
 function writtenPlaces({ directory, shown }: Project): readonly string[] {
+  const git = new GitIgnore(resolve(shown));
+  const isWritten = (path: string): boolean => {
+    const earlier = statOf(join(shown, path));
+    if (earlier === undefined) return true;
+    // A work copy keeps the times of its sources, so another time shows that the build wrote the page again.
+    const isNew = Math.abs(earlier.mtimeMs - (statOf(join(directory, path))?.mtimeMs ?? 0)) >= 1;
+    return isNew && git.ignores(resolve(shown, dirname(path)), true);
+  };
   return ownFiles(directory)
     .files.map((file) => relative(directory, file))
-    .filter((path) => path.endsWith('/index.html') && !existsSync(join(shown, path)))
+    .filter((path) => path.endsWith('/index.html') && isWritten(path))
     .toSorted((one, other) => one.split('/').length - other.split('/').length)
     .map(dirname);
 }

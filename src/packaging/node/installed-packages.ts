@@ -49,6 +49,8 @@ export interface Manifest {
     Partial<Record<'packageManager' | 'runtime', DevEngine | readonly DevEngine[]>>
   >;
   readonly exports?: unknown;
+  readonly imports?: unknown;
+  readonly nodemonConfig?: unknown;
   readonly type?: string;
   readonly os?: readonly string[];
   readonly cpu?: readonly string[];
