@@ -30,6 +30,7 @@ const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:publi
 /** Matches the hidden files that bundlers read, and that Git often ignores. */
 const SETTINGS =
   /^\.(?:env(?:\.(?!example|sample|template|test|development).+)?|(?:babel|swc|postcss|browserslist|parcel)rc.*)$/;
+const ENV_FILE = /^\.env(?:\..+)?$|\.env$/;
 /** Matches the variables that frameworks put into their output. */
 const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|NEXT_PUBLIC|EXPO_PUBLIC)_/;
 /**
@@ -52,12 +53,40 @@ export function staleOutput(
   entries: readonly string[],
   withSettings = true,
 ): string | undefined {
+  return staleAmong(directory, entries, (at, modules) => filesOf(at, modules, withSettings));
+}
+
+/**
+ * Whether stale output would be up to date without the files of variables, and its build could read
+ * variables. A pipeline often writes such a file after its build, which had variables of its own.
+ * @param envFiles the absolute paths of the files of variables that the deployment names
+ */
+export function isStaleOnlyForVariables(
+  directory: string,
+  entries: readonly string[],
+  envFiles: readonly string[],
+): boolean {
+  const isOfVariables = (file: string): boolean => ENV_FILE.test(basename(file)) || envFiles.includes(file);
+  const withoutVariables = (at: string, modules: readonly string[]): PackageFiles => {
+    const files = filesOf(at, modules);
+    // Creating a file also changes the time of its directory.
+    const parents = new Set(files.sources.filter(isOfVariables).map(dirname));
+    return { ...files, sources: files.sources.filter((path) => !isOfVariables(path) && !parents.has(path)) };
+  };
+  return readsVariables(directory) && staleAmong(directory, entries, withoutVariables) === undefined;
+}
+
+function staleAmong(
+  directory: string,
+  entries: readonly string[],
+  filesIn: (at: string, entries: readonly string[]) => PackageFiles,
+): string | undefined {
   const linked = [...withDependencies([directory])].filter(
     (path) => path !== directory && packageOf(path) === undefined,
   );
   const packages = [directory, ...linked];
   if (packages.every((at) => buildScripts(at).length === 0)) return undefined;
-  const all = packages.map((at) => filesOf(at, at === directory ? entries : mainOf(at), withSettings));
+  const all = packages.map((at) => filesIn(at, at === directory ? entries : mainOf(at)));
   for (const [i, { outputs, sources, isBuildable }] of all.entries()) {
     // The project's own output, at index 0, is compared with the sources of all these packages.
     const changed = newest(i === 0 ? all.flatMap((one) => one.sources) : sources);
