@@ -28,10 +28,7 @@ interface Described {
 
 /** Only a slow pull prints its progress. */
 const withoutProgress = (stderr: string): string =>
-  stderr.replaceAll(
-    /^(?:\S+: (?:pulling|a cold start takes|it stops when idle,|on some machines)|cluster|deployed in) .*\n/gm,
-    '',
-  );
+  stderr.replaceAll(/^(?:\S+: (?:pulling|it stops when idle,)|cluster|deployed in) .*\n/gm, '');
 
 describe.skipIf(missing !== '')(`an image${missing && `: ${missing}`}`, () => {
   const cluster = new TestCluster();

@@ -15,21 +15,12 @@ import { stateWarning, type Deployment } from './state-warning.ts';
 import { printable } from '../terminal/terminal.ts';
 
 const MAX_HINTS = 3;
-const SLOW_START_MS = 300;
 const STATE_TOPIC = 'state in ';
 
 type Document = Readonly<Record<string, unknown>>;
 type Reply = Pick<
   PutFunctionReply,
-  | 'name'
-  | 'generation'
-  | 'unchanged'
-  | 'urls'
-  | 'routeUrls'
-  | 'applicationUrl'
-  | 'trialStartMs'
-  | 'notCloned'
-  | 'isClonable'
+  'name' | 'generation' | 'unchanged' | 'urls' | 'routeUrls' | 'applicationUrl'
 > &
   Partial<Pick<PutFunctionReply, 'discardedFiles' | 'volumeWarnings'>>;
 
@@ -37,9 +28,7 @@ export interface Advised {
   readonly reply: Reply;
   readonly document: Document;
   readonly path?: string | undefined;
-  readonly packaged?:
-    | Pick<Packaged, 'hints' | 'kind' | 'hostSettings' | 'imageCommand' | 'implied' | 'socketIo' | 'state'>
-    | undefined;
+  readonly packaged?: Pick<Packaged, 'hints' | 'hostSettings' | 'implied' | 'socketIo' | 'state'> | undefined;
   /** Those of the command. */
   readonly hints?: Hints;
   readonly again?: Deployment['again'];
@@ -118,11 +107,6 @@ function hintsOf({ reply, document, path, packaged, hints }: Advised): Hints {
     ...ofCode,
     ...hints,
     concurrency: concurrencyHint(document, path),
-    resolver: packaged?.kind === 'site' ? undefined : resolverHint(reply),
-    ...(String(document['stopFirst']) !== 'true' && {
-      pausing: pausingHint(reply, document, packaged?.imageCommand),
-      clones: clonesHint(reply),
-    }),
   };
 }
 
@@ -159,33 +143,4 @@ function idleHint({ runtime, min = 0, ready }: Document): string | undefined {
   if (runtime === 'javascript' || Number(min) > 0) return undefined;
   const loading = ready === undefined ? ', and --set ready=/PATH holds requests until it has loaded' : '';
   return `it stops when idle, and so do its timers; --min 1 keeps it running${loading}`;
-}
-
-function resolverHint({ applicationUrl, urls: [byPath] }: Reply): string | undefined {
-  const host = applicationUrl && new URL(applicationUrl).hostname;
-  if (host?.endsWith('.localhost') !== true || byPath === undefined) return undefined;
-  return `on some machines only browsers and curl resolve ${host}; give other clients the URL with /function/`;
-}
-
-/** Any value of the key, 0 included, shows that the user has decided. */
-function pausingHint(
-  { trialStartMs = 0, notCloned }: Reply,
-  document: Document,
-  ofImage: readonly string[] = [],
-): string | undefined {
-  if (trialStartMs <= SLOW_START_MS || (document['keepPausedMs'] ?? document['volumes']) !== undefined)
-    return undefined;
-  // The trial has waited for its template, and later starts do not.
-  if (String(document['clone']) === 'true' && notCloned === undefined) return undefined;
-  // gunicorn takes a pause for a hung worker, and kills it.
-  const command = [document['command'], ofImage, document['args']].flat().join(' ');
-  const hasNoTimeout = /(?:--timeout|-t)[ =]0\b/.test(command);
-  if (command.includes('gunicorn') && !hasNoTimeout) return undefined;
-  return `a cold start takes ${trialStartMs} ms; keepPaused pauses idle sandboxes, which then resume in milliseconds: --set keepPaused=1h (docs/functions/scaling.md#pause-idle-sandboxes)`;
-}
-
-/** A worker reports `isClonable` only for a function without the key. */
-function clonesHint({ trialStartMs = 0, isClonable }: Reply): string | undefined {
-  if (trialStartMs <= SLOW_START_MS || isClonable !== true) return undefined;
-  return `each sandbox boots for ${trialStartMs} ms; clones of a loaded process start in milliseconds: --set clone=true (docs/functions/scaling.md#clones)`;
 }

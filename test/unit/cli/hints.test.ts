@@ -58,11 +58,9 @@ test('a machine without a record repeats no hint', () => {
   expect(linesFor({ generation: 7 }, PROGRAM)).toEqual([]);
 });
 
-test('only a name below localhost gets the hint about resolvers', () => {
-  expect(linesFor({ applicationUrl: 'http://api.localhost:1/' }).join()).toContain(
-    'curl resolve api.localhost',
-  );
-  expect(linesFor({ applicationUrl: 'https://api.example.com/' })).toEqual([]);
+test('a slow start and a name below localhost cause no hint', () => {
+  const reply = { applicationUrl: 'http://api.localhost:1/', trialStartMs: 5_000 };
+  expect(linesFor(reply, { ...PROGRAM, min: 1 })).toEqual([]);
 });
 
 test('affinity is suggested only where it changes something', () => {
@@ -83,47 +81,12 @@ test('Socket.IO in Node gets the advice that its adapter and its keys leave open
   expect([advice(true, cookie), advice(true, { max: 1 })]).toEqual(['', '']);
 });
 
-test('a deployment suggests keepPaused after a slow trial start', () => {
-  expect(linesFor({ trialStartMs: 301 })).toEqual([
-    expect.stringMatching(/^api: a cold start takes 301 ms; .*--set keepPaused=1h/),
-  ]);
-});
-
-test('no hint names gunicorn to another program', () => {
-  const lines = linesFor({ trialStartMs: 301 }, { ...PROGRAM, command: ['java', '-jar', 'app.jar'] }).join();
-  expect(lines).toContain('keepPaused');
-  expect(lines).not.toContain('gunicorn');
-});
-
 test('a warning displaces the hints, which wait for a deployment without one', () => {
   const hints = { a: 'a', b: 'b', c: 'c', d: 'warning: d' };
   expect(linesFor({}, {}, hints)).toEqual(['api: warning: d']);
   expect(linesFor({ generation: 2 }, {}, hints, true), 'after a warning of packaging').toEqual([]);
   expect(linesFor({ generation: 3 }, {}, hints)).toEqual(['api: a', 'api: b', 'api: c']);
 });
-
-test.each([
-  ['after a fast start', 300, {}],
-  ['without a trial', undefined, {}],
-  ['if the key is set', 5_000, { keepPausedMs: 60_000 }],
-  ['if its sandboxes are clones', 5_000, { clone: true }],
-  ['if the key is 0', 5_000, { keepPausedMs: 0 }],
-  ['if gunicorn would kill its worker', 5_000, { runtime: 'program', command: ['gunicorn', 'app:app'] }],
-])('it does not %s', (_, trialStartMs, document) => {
-  expect(linesFor({ trialStartMs }, document).join()).not.toContain('keepPaused');
-});
-
-test.each([
-  [1, 301, true],
-  [0, 300, true],
-  [0, 5_000, undefined],
-])(
-  'a deployment suggests clones %i times after %i ms with isClonable %s',
-  (times, trialStartMs, isClonable) => {
-    const lines = linesFor({ trialStartMs, isClonable });
-    expect(lines.filter((line) => line.includes('--set clone=true'))).toHaveLength(times);
-  },
-);
 
 test('a suggested command keeps the quotes of the start command', () => {
   expect(redeploy(['.'], 'api', ['sh', '-c', 'a && b $PORT'])('--min 1')).toBe(
