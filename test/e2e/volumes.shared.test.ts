@@ -176,7 +176,11 @@ http.server.HTTPServer((os.environ['HOST'], int(os.environ['PORT'])), Handler).s
     expect(await addRow()).toBe('2');
     await cluster.json('volume', 'add', 'guests-db', '--for', 'guests');
     expect(await deploy('--volume', 'guests-db:guests.db:file', '--plan')).toMatchObject({ code: 0 });
-    expect(await deploy('--env', 'DB=/tmp/guests.db', '--no-trial')).toMatchObject({ code: 0 });
+    expect((await cluster.run('status')).stdout).toMatch(/unsaved data: function guests .* guests\.db /);
+    expect(await deploy('--env', 'DB=/tmp/guests.db', '--no-trial')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('the rows of the SQLite database guests.db are lost'),
+    });
     expect(await deploy('--env', 'ROUND=3')).toMatchObject({ code: 0 });
     await cluster.json('delete', 'guests');
     for (const name of ['guests', 'guests-db']) await cluster.json('volume', 'remove', name);

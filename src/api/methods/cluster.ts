@@ -19,6 +19,7 @@ import { certificateView, earliestInCluster } from '../resources/views/certifica
 import { dataPlaneView, reconstructionOf, workerView } from '../resources/views/cluster-views.ts';
 import { allScales, sumOf } from '../resources/views/function-views.ts';
 import { certificateProblems, listenerProblem, visibleRows } from '../resources/views/https-views.ts';
+import { databasesOf } from '../resources/views/function-views.ts';
 import { bytesOf, pageOf } from '../resources/pages.ts';
 import { hostAndPort, joinHostPort } from '../../lib/host-port.ts';
 import { disksOf } from '../resources/problems/disks.ts';
@@ -350,6 +351,8 @@ async function functionScales({ backend, by }: CallContext): Promise<api.Functio
   return records.map((record) => {
     const { ready, desired, starting } = sumOf(record, scaleOf);
     const processes = withoutLogs(leader.processes(record.name));
-    return { name: record.name, ready, desired, starting, generation: record.generation, processes };
+    const unsavedDatabases = databasesOf(leader.unsavedDatabases(record));
+    const { name, generation } = record;
+    return { name, ready, desired, starting, generation, processes, unsavedDatabases };
   });
 }

@@ -23,6 +23,7 @@ import { documentFromWire, writtenToWire } from '../resources/documents/document
 import {
   callersOf,
   changesOf,
+  databasesOf,
   differencesToServed,
   fallbackView,
   revisionViews,
@@ -173,11 +174,11 @@ export const putFunction: Call<'putFunction'> = {
       volumeWarnings: backend.leading().unmountedVolumes(record),
       volumeRisks: backend.leading().volumeRisks(revision.spec, result.before),
       discardedFiles: backend.leading().discardedFiles(record),
+      discardedDatabases: databasesOf(result.discardedDatabases),
       laggards,
       trialSkipped,
       stagedSecrets,
       notCloned: result.notCloned,
-      isClonable: result.isClonable,
       trialStartMs: trialStartMs && Math.round(trialStartMs),
       revision: revision.number,
       unchanged: isUnchanged,
@@ -329,7 +330,7 @@ export const rollbackFunction: Call<'rollbackFunction'> = {
 
 /** Changes the traffic split or the tags, and builds the reply of `routeFunction` and `rollbackFunction`. */
 async function route(request: RouteRequest, { backend, by }: CallContext): Promise<api.RouteFunctionReply> {
-  const { record, isUnchanged, laggards } = await backend.route(request, by);
+  const { record, isUnchanged, laggards, discardedDatabases } = await backend.route(request, by);
   const { name, uid, generation, specIndex } = record;
   const traffic = trafficOf(record);
   return {
@@ -343,6 +344,7 @@ async function route(request: RouteRequest, { backend, by }: CallContext): Promi
     tags: tagsOf(record),
     triggerWarnings: holdWarnings(record),
     volumeWarnings: backend.leading().unmountedVolumes(record),
+    discardedDatabases: databasesOf(discardedDatabases),
   };
 }
 

@@ -16,6 +16,7 @@ import { invalidField } from '../resources/invalid.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/credentials/rights.ts';
 import { programOf, runView, unknownRun } from '../resources/views/runs.ts';
+import { databasesOf } from '../resources/views/function-views.ts';
 import type { Call } from './call.ts';
 import { flag, jsonBody, text } from './http-input.ts';
 import { DISCARDED } from '../../core/model/task.ts';
@@ -191,7 +192,8 @@ export const restartFunction: Call<'restartFunction'> = {
   ],
   async handle(request, { backend, by }) {
     const name = reachedName(by, request.name);
-    const sandboxes = await backend.runs.restart(name, by);
-    return { name, sandboxes, laggards: backend.leading().silentDataPlanes() };
+    const { sandboxes, discardedDatabases } = await backend.runs.restart(name, by);
+    const laggards = backend.leading().silentDataPlanes();
+    return { name, sandboxes, laggards, discardedDatabases: databasesOf(discardedDatabases) };
   },
 };

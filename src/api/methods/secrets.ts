@@ -19,6 +19,7 @@ import { keysOfReplicas } from '../resources/replica-keys.ts';
 import { parseRequestId } from '../resources/request-id.ts';
 import { reachedName } from '../resources/credentials/rights.ts';
 import { secretWarnings } from '../resources/secret-warnings.ts';
+import { databasesOf } from '../resources/views/function-views.ts';
 import type { SecretsRequest } from '../server/backend.ts';
 import type { Call, CallContext } from './call.ts';
 import { flag, jsonBody, type Body } from './http-input.ts';
@@ -251,6 +252,7 @@ async function change(
     laggards: result.laggards,
     trialSkipped: result.trialSkipped,
     warnings: secretWarnings(request, before, state.get(name)),
+    discardedDatabases: databasesOf(result.discardedDatabases),
   };
 }
 

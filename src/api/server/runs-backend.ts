@@ -46,6 +46,13 @@ export interface RunsBackend {
    * as ended. If this leader has no row for that command, only the name of its function is returned.
    */
   stop(id: SandboxId, isForced: boolean, by: ApiToken): Promise<RunRow | FunctionName>;
-  /** Replaces a function's sandboxes, and returns their number. */
-  restart(name: FunctionName, by: ApiToken): Promise<number>;
+  /** Replaces a function's sandboxes. */
+  restart(name: FunctionName, by: ApiToken): Promise<Restarted>;
+}
+
+export interface Restarted {
+  /** The number of replaced sandboxes. */
+  readonly sandboxes: number;
+  /** The paths of the SQLite databases whose rows are lost with them. */
+  readonly discardedDatabases: readonly string[];
 }

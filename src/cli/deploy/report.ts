@@ -149,7 +149,6 @@ type Answer = Omit<
   | 'trialSkipped'
   | 'trialStartMs'
   | 'triggerWarnings'
-  | 'isClonable'
   | 'volumeWarnings'
   | 'volumeRisks'
   | 'discardedFiles'

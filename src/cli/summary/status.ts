@@ -2,6 +2,7 @@
 import type { ClusterStatus, Worker } from '../../api/client/client.ts';
 import { ageText, workerState, type Column } from '../terminal/output.ts';
 import { counted } from '../terminal/quantities.ts';
+import { printable } from '../terminal/terminal.ts';
 import { DISK_COLUMNS, queueSizeText } from './disks.ts';
 import {
   backupText,
@@ -14,6 +15,7 @@ import {
   queueNotice,
   storedVersionText,
   unevenText,
+  unsavedDatabaseTexts,
   type LocalProcesses,
   type Problem,
   type Recent,
@@ -55,6 +57,7 @@ export function statusSummary(
     headline(layout, status, problems),
     problems.map(({ tone, text, hint }) => layout.item(tone, text, hint)).join(''),
     layout.fields([
+      ['Unsaved data', unsavedDatabaseTexts(status).map(printable)],
       ['Leader', [leaderLine(status)]],
       ['Next expiry', [first && expiryText(first, recent.nowMs)]],
       ['Stored version', [storedVersionText(status)]],

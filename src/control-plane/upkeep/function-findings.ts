@@ -1,11 +1,13 @@
 /**
  * Finds the faults of one function that cause an alert, although the cluster stays healthy. They are failed
  * or abandoned requests, repeated crashes, new dead letters (asynchronous calls that have failed for good),
- * and a canary (a gradual deployment) that was rolled back. observer.ts calls it for each function.
+ * a canary (a gradual deployment) that was rolled back, and a SQLite database outside a volume. observer.ts
+ * calls it for each function.
  *
  * Each fault becomes a finding, from which an alert is made. Its `patienceMs` is how long it must last before
  * it is sent, and its `relearnMs` how long a new leader may need to find it again.
  */
+import { unsavedDatabaseText } from '../../api/resources/problems/status-texts.ts';
 import type { EventView } from '../../api/server/backend.ts';
 import type { QueueUsage } from '../../core/calls/usage.ts';
 import { FIRST_BACKOFF_MS } from '../../core/leader/placing/failures.ts';
@@ -161,6 +163,22 @@ export function canaryFinding({ name, canary, revisions }: FunctionRecord): Find
     hint: `revision ${canary.baseline} serves; baton logs ${name} shows the errors`,
     relearnMs: 0,
     level: revisions.find(({ number }) => number === canary.revision)?.createdMs ?? 0,
+    isNotice: true,
+  };
+}
+
+/**
+ * Returns the finding for databases that the function changes outside a volume. It ends without a message,
+ * because it also ends when the rows are lost.
+ */
+export function databaseFinding(name: string, paths: readonly string[]): Finding | undefined {
+  if (paths.length === 0) return undefined;
+  return {
+    kind: 'database',
+    subject: name,
+    severity: 'warning',
+    ...unsavedDatabaseText(name, paths),
+    relearnMs: 0,
     isNotice: true,
   };
 }

@@ -20,6 +20,7 @@ import { countedProblems, isPlanned, observationOf, unheardProblem, type StatusF
 import {
   canaryFinding,
   crashesFinding,
+  databaseFinding,
   deadLettersFinding,
   errorsFinding,
   failureRunFinding,
@@ -159,6 +160,7 @@ export class Observer {
         crashesFinding(name, crashes.get(name) ?? [], clock.wall()),
         deadLettersFinding(record, usage, clock.wall()),
         canaryFinding(record),
+        databaseFinding(name, term.leader.unsavedDatabases(record)),
       ];
       others.push(...found.filter((one) => one !== undefined));
     };

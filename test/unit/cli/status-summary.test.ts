@@ -59,6 +59,17 @@ const problems = (changes: Partial<ClusterStatus>, local?: LocalProcesses): stri
     ({ tone, text }) => `${tone}: ${text}`,
   );
 
+it('names a database outside a volume, and the cluster stays healthy', async () => {
+  const unsavedDatabases = { paths: ['data/a.db'] };
+  const functions = Array.from({ length: 12 }, (_, i) => ({ ...fn(`f${i}`, 1, 0, 1), unsavedDatabases }));
+  const text = await status({ functions }, '--check');
+  expect(text).toMatch(/is healthy.*Unsaved data +function f0 .* data\/a\.db .*2 more functions/s);
+  expect(JSON.parse(await status({ functions: functions.slice(0, 1) }, '--json'))).toMatchObject({
+    health: 'healthy',
+    functions: [{ name: 'f0', unsavedDatabases }],
+  });
+});
+
 describe('the summary', () => {
   it('of a healthy cluster opens with its health, and shows the versions', async () => {
     expect(await status({})).toMatchInlineSnapshot(`

@@ -47,10 +47,12 @@ export function RollbackResult({ of, fn }: { of: RollbackAction; fn: api.Functio
   if (data !== undefined) {
     if (fn.generation !== data.generation || fn.fallback !== undefined) return null;
     const late = data.laggards.join(', ');
+    const lost = data.discardedDatabases?.paths.join(', ');
     return (
-      <Toast key="moved" tone={late ? 'warn' : 'good'}>
+      <Toast key="moved" tone={late || lost ? 'warn' : 'good'}>
         All traffic was moved to revision {to}.
         {late && ` ${late} did not confirm in time and may still serve the previous one.`}
+        {lost && ` The rows of the SQLite database ${lost} are lost, because it was outside a volume.`}
       </Toast>
     );
   }

@@ -96,3 +96,28 @@ export function unevenText({ uneven }: Pick<ClusterStatus, 'uneven'>): string | 
   const commands = uneven.functions.map((name) => `baton restart ${name}`).join(' && ');
   return `worker ${uneven.emptyWorker} is much emptier than ${uneven.fullWorker}; to move sandboxes there, run ${commands}`;
 }
+
+/** The most functions with a line of their own in {@link unsavedDatabaseTexts}. */
+const MAX_DATABASE_LINES = 10;
+
+/** Words the fact and the remedy for a function that changes SQLite databases outside a volume. */
+export function unsavedDatabaseText(
+  name: string,
+  paths: readonly string[],
+): { message: string; hint: string } {
+  return {
+    message: `function ${name} writes the SQLite database ${paths.join(', ')} outside a volume, so its rows are lost when a sandbox stops, also when idle`,
+    hint: 'export the rows through the application, and mount a volume there (docs/functions/data.md)',
+  };
+}
+
+/** Returns a line for each function with such a database. They are no problems of the cluster. */
+export function unsavedDatabaseTexts({ functions }: Pick<ClusterStatus, 'functions'>): string[] {
+  const all = functions.filter(({ unsavedDatabases }) => unsavedDatabases !== undefined);
+  const lines = all.slice(0, MAX_DATABASE_LINES).map(({ name, unsavedDatabases }) => {
+    const { message, hint } = unsavedDatabaseText(name, unsavedDatabases?.paths ?? []);
+    return `${message}; ${hint}`;
+  });
+  const more = all.length - lines.length;
+  return more === 0 ? lines : [...lines, `${counted(more, 'more function')}; baton status --json lists all`];
+}

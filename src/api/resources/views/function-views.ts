@@ -211,3 +211,7 @@ function coldStartOf({ coldStart, msAgo }: NonNullable<TimesView['lastColdStart'
   const stages = stagesOf(coldStart).map(([stage, micros]) => [stage, micros / 1_000]);
   return { msAgo, totalMs: totalOf(coldStart) / 1_000, stagesMs: Object.fromEntries(stages) };
 }
+
+/** Returns the paths of SQLite databases for a reply, which omits an empty list. */
+export const databasesOf = (paths: readonly string[] = []): api.Databases | undefined =>
+  paths.length === 0 ? undefined : { paths };

@@ -62,6 +62,19 @@ export function noteKeptSettings(context: Context, { name, keptSettings }: PutFu
 export function tellWarnings(context: Context, reply: PutFunctionReply | RouteFunctionReply): void {
   const warnings = [...reply.triggerWarnings, ...reply.volumeWarnings].map((text) => `warning: ${text}`);
   tellNotices(context, reply.name, [...warnings, ...('volumeRisks' in reply ? reply.volumeRisks : [])]);
+  warnOfDiscardedRows(context, reply);
+}
+
+/** Names the SQLite databases of the sandboxes that a command has stopped. */
+export function warnOfDiscardedRows(
+  context: Context,
+  { name, discardedDatabases }: Pick<RouteFunctionReply, 'name' | 'discardedDatabases'>,
+): void {
+  if (discardedDatabases === undefined) return;
+  const paths = discardedDatabases.paths.join(', ');
+  tellNotices(context, name, [
+    `warning: the rows of the SQLite database ${paths} are lost with the sandboxes that this command stops, because they were written outside a volume (docs/functions/data.md)`,
+  ]);
 }
 
 export function tellTrial(context: Context, { name, trialSkipped, notCloned }: PutFunctionReply): void {
@@ -149,6 +162,9 @@ const OUTCOME_KEYS = [
 ] as const;
 
 /** The fields of a reply that both `deploy` and `apply` print as JSON. */
-export function outcomeOf(reply: PutFunctionReply): Pick<PutFunctionReply, (typeof OUTCOME_KEYS)[number]> {
-  return pick(reply, OUTCOME_KEYS);
+export function outcomeOf(
+  reply: PutFunctionReply,
+): Pick<PutFunctionReply, (typeof OUTCOME_KEYS)[number] | 'discardedDatabases'> {
+  const { discardedDatabases } = reply;
+  return { ...pick(reply, OUTCOME_KEYS), ...(discardedDatabases && { discardedDatabases }) };
 }

@@ -113,6 +113,7 @@ ${UNREADY_HELP}
           ifGeneration,
           begunAt: context.begunAt,
         });
+        tellWarnings(context, reply);
         await demandRunningCode(context, client, name);
         answer(context, reply);
         tellNotices(context, reply.name, await laterSecretWarnings(client, reply));
@@ -185,6 +186,7 @@ async function route(
     ]);
     const options = { ifGeneration, traffic: trafficOf(fn, shares), tags, unmount, begunAt: context.begunAt };
     const reply = await client.routeFunction(name, options);
+    tellWarnings(context, reply);
     if (shares.length > 0) await demandRunningCode(context, client, name);
     answer(context, reply);
   });
@@ -209,10 +211,10 @@ function unmountedOf(texts: readonly string[] = []): readonly string[] {
 }
 
 function answer(context: Context, reply: RouteFunctionReply): void {
-  const { name, uid, generation, unchanged, traffic, tags, laggards } = reply;
+  const { name, uid, generation, unchanged, traffic, tags, laggards, discardedDatabases } = reply;
   warnLaggards(context, name, laggards);
-  tellWarnings(context, reply);
-  context.value({ name, uid, generation, unchanged, traffic, tags, laggards }, () => {
+  const outcome = { name, uid, generation, unchanged, traffic, tags, laggards };
+  context.value({ ...outcome, ...(discardedDatabases && { discardedDatabases }) }, () => {
     const tagged = Object.keys(tags).length === 0 ? '' : `, tags ${pairsText(tags)}`;
     return changedText(name, generation, unchanged, `traffic ${pairsText(traffic)}${tagged}`);
   });

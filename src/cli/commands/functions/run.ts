@@ -22,7 +22,7 @@ import { commandOf } from '../../arguments/run-words.ts';
 import { RUN_COLUMNS } from '../../summary/processes.ts';
 import { printable } from '../../terminal/terminal.ts';
 import type { UserCommand } from '../../user-command.ts';
-import { warnSilent } from './answers.ts';
+import { warnOfDiscardedRows, warnSilent } from './answers.ts';
 import { demandRunningProcesses } from './processes.ts';
 
 const STOP_POLL_MS = 100;
@@ -247,6 +247,7 @@ async function restart(context: Context, given: string): Promise<void> {
     working(context.terminal, async () => {
       context.terminal.ticker?.show(`${name}: restarting`);
       const restarted = await client.call('restartFunction', { name });
+      warnOfDiscardedRows(context, restarted);
       warnSilent(context, restarted.laggards, `use the previous sandboxes of ${name}`);
       for (const process of await demandRunningProcesses(context, client, name))
         if (process.count === 0 && process.reason !== '')

@@ -19,7 +19,7 @@ import { usage } from '../../arguments/flags.ts';
 import { renderTable, type Column } from '../../terminal/output.ts';
 import { readSecrets, type ValueFlags } from '../../arguments/secret-input.ts';
 import type { UserCommand } from '../../user-command.ts';
-import { keysText, tellNotices, warnSilent } from './answers.ts';
+import { keysText, tellNotices, warnOfDiscardedRows, warnSilent } from './answers.ts';
 
 const VALUE_HELP = `
 A variable is UTF-8 text without NUL. The command drops a byte order mark, and the line end of a value that has only one line. For an empty value, pass --from-file /dev/null. PORT, HOME and names that begin with BATON_ are reserved.
@@ -198,6 +198,7 @@ async function change(
     name,
     reply.warnings.map((warning) => `warning: ${warning}`),
   );
+  warnOfDiscardedRows(context, reply);
   warnSilent(context, reply.laggards, `serve ${name} with the previous secrets`);
   return reply;
 }

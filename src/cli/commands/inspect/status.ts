@@ -30,6 +30,7 @@ import {
   renewalHint,
   storedVersionText,
   unevenText,
+  unsavedDatabaseTexts,
   type ExpiryState,
   type Recent,
 } from '../../../api/client/health.ts';
@@ -115,6 +116,8 @@ export interface StatusView {
     generation: number;
     /** Absent if it has none. */
     processes?: readonly ProcessState[];
+    /** The SQLite databases that it changes outside a volume. Absent if there are none. */
+    unsavedDatabases?: { readonly paths: readonly string[] };
   }[];
   /** Absent if there are none. */
   readonly failingTriggers?: readonly { function: string; trigger: string; problem: string }[];
@@ -179,6 +182,7 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
     functions: status.functions.map((fn) => ({
       ...pick(fn, ['name', 'ready', 'desired', 'generation']),
       ...(fn.processes.length > 0 && { processes: fn.processes }),
+      ...(fn.unsavedDatabases && { unsavedDatabases: fn.unsavedDatabases }),
     })),
     ...(failingTriggers.length > 0 && { failingTriggers }),
     ...(status.earliestCertificate && { earliestCertificate: shownCertificate(status.earliestCertificate) }),
@@ -284,6 +288,7 @@ function upkeepLines(status: ClusterStatus, isLocal: boolean): string {
   };
   for (const [label, text] of Object.entries(labelled))
     if (text !== undefined) lines.push(`${label}: ${text}`);
+  lines.push(...unsavedDatabaseTexts(status).map((text) => `unsaved data: ${text}`));
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
 

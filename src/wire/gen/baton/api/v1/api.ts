@@ -159,6 +159,8 @@ export interface FunctionScale {
   readonly generation: number;
   /** As in Function, without `log`. */
   readonly processes: readonly ProcessState[];
+  /** The databases that its serving revisions change outside a volume. Absent if there are none. */
+  readonly unsavedDatabases?: Databases | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -698,10 +700,6 @@ export interface PutFunctionReply {
   readonly notCloned?:
     | string
     | undefined;
-  /** The function lacks `clone`, which would probably take effect. */
-  readonly isClonable?:
-    | boolean
-    | undefined;
   /** One URL for each of the function's routes, with the scheme and port of a data plane. */
   readonly routeUrls: readonly string[];
   /** Of the function's hosts. Empty while the cluster neither has nor orders certificates. */
@@ -723,12 +721,21 @@ export interface PutFunctionReply {
   readonly volumeRisks: readonly string[];
   /** As in Function. */
   readonly discardedFiles: readonly DiscardedFile[];
+  /** The databases whose rows are lost with the sandboxes that this change stops. Absent if there are none. */
+  readonly discardedDatabases?: Databases | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
 export interface PutFunctionReply_TrafficEntry {
   readonly key: number;
   readonly value: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** SQLite databases that sandboxes have changed outside a volume. */
+export interface Databases {
+  /** Relative to the function's directory; absolute in an image. */
+  readonly paths: readonly string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -814,6 +821,8 @@ export interface RouteFunctionReply {
   readonly triggerWarnings: readonly string[];
   /** As in PutFunctionReply. */
   readonly volumeWarnings: readonly string[];
+  /** As in PutFunctionReply. */
+  readonly discardedDatabases?: Databases | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2283,6 +2292,8 @@ export interface ChangeSecretsReply {
   readonly warnings: readonly string[];
   /** Data planes that are silent, and may still use sandboxes with the previous secrets. */
   readonly laggards: readonly string[];
+  /** As in PutFunctionReply. */
+  readonly discardedDatabases?: Databases | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3493,6 +3504,8 @@ export interface RestartFunctionReply {
   readonly sandboxes: number;
   /** Data planes that are silent, and may still use the previous sandboxes. */
   readonly laggards: readonly string[];
+  /** As in PutFunctionReply. */
+  readonly discardedDatabases?: Databases | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -4641,7 +4654,16 @@ export const ReplicaChange: MessageFns<ReplicaChange> = {
 };
 
 function createBaseFunctionScale(): FunctionScale {
-  return { name: "", ready: 0, desired: 0, starting: 0, generation: 0, processes: [], _unknownFields: {} };
+  return {
+    name: "",
+    ready: 0,
+    desired: 0,
+    starting: 0,
+    generation: 0,
+    processes: [],
+    unsavedDatabases: undefined,
+    _unknownFields: {},
+  };
 }
 
 export const FunctionScale: MessageFns<FunctionScale> = {
@@ -4663,6 +4685,9 @@ export const FunctionScale: MessageFns<FunctionScale> = {
     }
     for (const v of message.processes) {
       ProcessState.encode(v!, writer.uint32(6242).fork()).join();
+    }
+    if (message.unsavedDatabases !== undefined) {
+      Databases.encode(message.unsavedDatabases, writer.uint32(14802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -4734,6 +4759,14 @@ export const FunctionScale: MessageFns<FunctionScale> = {
             }
 
             message.processes.push(ProcessState.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 1850: {
+            if (tag !== 14802) {
+              break;
+            }
+
+            message.unsavedDatabases = Databases.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -8384,7 +8417,6 @@ function createBasePutFunctionReply(): PutFunctionReply {
     removed: [],
     trialStartMs: undefined,
     notCloned: undefined,
-    isClonable: undefined,
     routeUrls: [],
     certificates: [],
     keptSettings: [],
@@ -8395,6 +8427,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     volumeWarnings: [],
     volumeRisks: [],
     discardedFiles: [],
+    discardedDatabases: undefined,
     _unknownFields: {},
   };
 }
@@ -8455,9 +8488,6 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     if (message.notCloned !== undefined) {
       writer.uint32(5042).string(message.notCloned);
     }
-    if (message.isClonable !== undefined) {
-      writer.uint32(5048).bool(message.isClonable);
-    }
     for (const v of message.routeUrls) {
       writer.uint32(802).string(v!);
     }
@@ -8487,6 +8517,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     for (const v of message.discardedFiles) {
       DiscardedFile.encode(v!, writer.uint32(10018).fork()).join();
+    }
+    if (message.discardedDatabases !== undefined) {
+      Databases.encode(message.discardedDatabases, writer.uint32(14802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -8659,14 +8692,6 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             message.notCloned = reader.string();
             continue;
           }
-          case 631: {
-            if (tag !== 5048) {
-              break;
-            }
-
-            message.isClonable = reader.bool();
-            continue;
-          }
           case 100: {
             if (tag !== 802) {
               break;
@@ -8747,6 +8772,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             message.discardedFiles.push(DiscardedFile.decode(reader, reader.uint32()));
             continue;
           }
+          case 1850: {
+            if (tag !== 14802) {
+              break;
+            }
+
+            message.discardedDatabases = Databases.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8818,6 +8851,68 @@ export const PutFunctionReply_TrafficEntry: MessageFns<PutFunctionReply_TrafficE
             }
 
             message.value = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDatabases(): Databases {
+  return { paths: [], _unknownFields: {} };
+}
+
+export const Databases: MessageFns<Databases> = {
+  encode(message: Databases, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.paths) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Databases {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDatabases() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.paths.push(reader.string());
             continue;
           }
         }
@@ -9402,6 +9497,7 @@ function createBaseRouteFunctionReply(): RouteFunctionReply {
     tags: {},
     triggerWarnings: [],
     volumeWarnings: [],
+    discardedDatabases: undefined,
     _unknownFields: {},
   };
 }
@@ -9437,6 +9533,9 @@ export const RouteFunctionReply: MessageFns<RouteFunctionReply> = {
     }
     for (const v of message.volumeWarnings) {
       writer.uint32(10002).string(v!);
+    }
+    if (message.discardedDatabases !== undefined) {
+      Databases.encode(message.discardedDatabases, writer.uint32(14802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -9546,6 +9645,14 @@ export const RouteFunctionReply: MessageFns<RouteFunctionReply> = {
             }
 
             message.volumeWarnings.push(reader.string());
+            continue;
+          }
+          case 1850: {
+            if (tag !== 14802) {
+              break;
+            }
+
+            message.discardedDatabases = Databases.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -21807,6 +21914,7 @@ function createBaseChangeSecretsReply(): ChangeSecretsReply {
     trialSkipped: "",
     warnings: [],
     laggards: [],
+    discardedDatabases: undefined,
     _unknownFields: {},
   };
 }
@@ -21833,6 +21941,9 @@ export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
     }
     for (const v of message.laggards) {
       writer.uint32(58).string(v!);
+    }
+    if (message.discardedDatabases !== undefined) {
+      Databases.encode(message.discardedDatabases, writer.uint32(14802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -21912,6 +22023,14 @@ export const ChangeSecretsReply: MessageFns<ChangeSecretsReply> = {
             }
 
             message.laggards.push(reader.string());
+            continue;
+          }
+          case 1850: {
+            if (tag !== 14802) {
+              break;
+            }
+
+            message.discardedDatabases = Databases.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -32393,7 +32512,7 @@ export const RestartFunctionRequest: MessageFns<RestartFunctionRequest> = {
 };
 
 function createBaseRestartFunctionReply(): RestartFunctionReply {
-  return { name: "", sandboxes: 0, laggards: [], _unknownFields: {} };
+  return { name: "", sandboxes: 0, laggards: [], discardedDatabases: undefined, _unknownFields: {} };
 }
 
 export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
@@ -32406,6 +32525,9 @@ export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
     }
     for (const v of message.laggards) {
       writer.uint32(26).string(v!);
+    }
+    if (message.discardedDatabases !== undefined) {
+      Databases.encode(message.discardedDatabases, writer.uint32(14802).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -32453,6 +32575,14 @@ export const RestartFunctionReply: MessageFns<RestartFunctionReply> = {
             }
 
             message.laggards.push(reader.string());
+            continue;
+          }
+          case 1850: {
+            if (tag !== 14802) {
+              break;
+            }
+
+            message.discardedDatabases = Databases.decode(reader, reader.uint32());
             continue;
           }
         }
