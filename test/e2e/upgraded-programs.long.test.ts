@@ -132,7 +132,8 @@ it.for([
 
       const revisions = await revisionsOf(name);
       const { counts = [] } = program;
-      if (counts.length > 0) await expect(deploy(batonProgram(), name)).rejects.toThrow(counts.join(' '));
+      const refusal = counts.length === 0 ? '' : await deploy(batonProgram(), name).catch(String);
+      expect.soft(refusal, `${name}, without its counts`).toContain(counts.join(' '));
       await deploy(batonProgram(), name, ...counts);
       const added = program.counts === undefined ? 0 : 1;
       expect.soft(await revisionsOf(name), `the revisions of ${name}`).toBe(revisions + added);

@@ -72,7 +72,7 @@ export function mayListen({ directory }: Project): boolean {
   return ownFiles(directory).files.some((file) => SOURCE.test(file) && MAY_LISTEN.test(codeOf(file)));
 }
 
-/** Whether the user's keys say that the function is a handler, so that no command of the project starts it. */
+/** Whether the user's keys declare a handler, so that no command of the project starts it. */
 export function declaresHandler({ request: { kind, formatKeys } }: Project): boolean {
   return kind === 'module' || kind === 'lambda' || (formatKeys?.assets ?? formatKeys?.lambda) !== undefined;
 }
