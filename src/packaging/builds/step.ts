@@ -120,6 +120,8 @@ export interface PythonServersStep extends Shown {
 /** A step that runs Django's `collectstatic` (django.ts). */
 export interface CollectStaticStep extends Shown {
   readonly action: 'collect-static';
+  /** The path of manage.py from the function's directory. */
+  readonly manage: string;
   /** The names of the secrets that the build does not get. */
   readonly secrets: readonly string[];
 }

@@ -35,28 +35,38 @@ const maven = (project: Project): readonly string[] => [
   '-DskipTests',
   'package',
 ];
-const runsJar = (build: readonly string[], jar: string): string =>
-  `add --build-command '${build.join(' ')}' --start-timeout 2m -- sh -c 'exec java -Dserver.port=$PORT -jar ${jar}'; the workers need Java`;
 const dockerfile = (...lines: readonly string[]): string =>
   `add a Dockerfile with the lines ${lines.map((line) => `"${line}"`).join(', ')}, and deploy with --dockerfile`;
 
 const GRADLE_FILES = ['build.gradle', 'build.gradle.kts'];
+/** Matches Spring Boot's group or plugin, also as an alias from Gradle's version catalog. */
+const SPRING_BOOT = /\borg\.springframework\.boot\b|\bplugins\.spring(?:framework)?\.?boot\b/i;
+const COMMENT = /<!--[^]*?-->|^\s*\/\/.*/gm;
+
+/**
+ * Returns the hint for a Java project without a command. Only Spring Boot is known to leave one jar that reads
+ * `server.port`. The hint takes the largest jar, because a build may also leave one without dependencies.
+ * @param jars the directory of the build's jars
+ */
+function javaHint(project: Project, build: readonly string[], jars: string): string {
+  const text = ['pom.xml', ...GRADLE_FILES].map((file) => textOf(project, file)).join('\n');
+  return SPRING_BOOT.test(text.replaceAll(COMMENT, ''))
+    ? `add --build-command '${build.join(' ')}' --start-timeout 2m -- sh -c 'exec java -Dserver.port=$PORT -jar $(ls -S ${jars}/*.jar | head -1)'; the workers need Java`
+    : `give its start command, as in: --start-timeout 2m -- java -jar ${jars}/NAME.jar; baton then builds that jar, and the workers need Java`;
+}
 
 const LANGUAGES: readonly Language[] = [
   {
     files: ['pom.xml'],
     started: /(?<=^|\s|\.\/)target\/[\w./*-]*\.[jw]ar\b/,
     build: maven,
-    // The hint takes the largest jar, because the shade plugin also leaves one without dependencies, as
-    // original-*.jar.
-    hint: (project) => runsJar(maven(project), '$(ls -S target/*.jar | head -1)'),
+    hint: (project) => javaHint(project, maven(project), 'target'),
   },
   {
     files: GRADLE_FILES,
-    started: /(?<=^|\s|\.\/)build\/(?:libs|install)\/[\w./*-]+/,
+    started: /(?<=^|\s|\.\/)build\/(?:libs|install|quarkus-app)\/[\w./*-]+/,
     build: (project) => [...wrapped(project, 'gradle'), '--no-daemon', ...gradleTasks(project)],
-    hint: (project) =>
-      runsJar([...wrapped(project, 'gradle'), 'assemble'], '$(ls -S build/libs/*.jar | head -1)'),
+    hint: (project) => javaHint(project, [...wrapped(project, 'gradle'), 'assemble'], 'build/libs'),
   },
   {
     files: ['Cargo.toml'],

@@ -12,9 +12,15 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSourceText } from '../../config/text.ts';
+import { shellWord } from '../files/source.ts';
 
 /** The arguments of Python, up to the application. */
 export const GUNICORN = '-m gunicorn --timeout 0 --bind "$HOST:$PORT"';
+
+/** Returns those arguments for an application whose modules are in this subdirectory. */
+export function gunicornFor(searchPath = '.'): string {
+  return searchPath === '.' ? GUNICORN : `${GUNICORN} --pythonpath ${shellWord(searchPath)}`;
+}
 
 const CONFIG_FILE = 'gunicorn.conf.py';
 const WORKER_SETTINGS = /^[^#\n]*\b(?:workers|threads|worker_class|import \*)/m;

@@ -5,8 +5,9 @@
  * command of it.
  */
 import { existsSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { entriesOf } from '../files/own-files.ts';
+import { djangoProject, type DjangoProject } from './django-project.ts';
 import { PythonModules, type Interface, type PythonModule, type Sockets } from './probe.ts';
 
 const USUAL = ['main.py', 'app.py', 'wsgi.py', 'asgi.py', 'application.py', 'server.py'];
@@ -30,17 +31,22 @@ export interface Application {
   /** Whether it is a plain function, without a framework. */
   readonly isBare?: boolean;
   readonly sockets?: Sockets;
+  /** The subdirectory with the Django project to which it belongs. Python must search that for modules. */
+  readonly searchPath?: string;
 }
 
 export type PythonEntry =
   | Application
-  | { readonly type: 'django'; readonly file: 'manage.py' }
+  | { readonly type: 'django'; readonly file: string }
   /** A `server` starts a server by itself. Of a `script`, that is not known. */
   | { readonly type: 'server' | 'script'; readonly file: string };
 
 export interface PythonSources {
   readonly entry: PythonEntry | undefined;
-  /** A plain WSGI or ASGI function. It is started only if the directory has no other server. */
+  /**
+   * A plain WSGI or ASGI function, or a Django project that only its manage.py leads to. It is started only if
+   * the directory has no other server.
+   */
   readonly bare: Application | undefined;
   /**
    * The Lambda handler, whose name has the form FILE.FUNCTION. It is undefined if the project also has an
@@ -62,12 +68,18 @@ export interface PythonSources {
  */
 export function pythonSources(directory: string, only?: string): PythonSources {
   const files = only === undefined ? applicationFiles(directory) : [only];
-  const modules = new PythonModules(resolve(directory), files);
+  const django = only === undefined ? djangoProject(directory) : undefined;
+  const ofDjango = django === undefined || django.home === '.' ? [] : inPackages(directory, django.home);
+  const modules = new PythonModules(resolve(directory), [...new Set([...files, ...ofDjango])]);
+  const firstApplication = (among: readonly string[]): Application | undefined =>
+    among
+      .map((file) => applicationIn(modules, file))
+      .map((one) => one && placed(one, django))
+      .find((one) => one !== undefined);
   const present = (names: readonly string[]): readonly string[] =>
     (only === undefined ? names : [only]).filter((name) => existsSync(join(directory, name)));
   const anyHandler = handlerOf(modules, present(HANDLER_FILES));
   const scripts = present(['main.py', 'app.py']);
-  const hasDjango = only === undefined && existsSync(join(directory, 'manage.py'));
   const as = (type: 'server' | 'script', file: string | undefined): PythonEntry | undefined =>
     file === undefined ? undefined : { type, file };
   // The order of preference is: a script that listens on $PORT, an application object, Django, a script that
@@ -77,15 +89,17 @@ export function pythonSources(directory: string, only?: string): PythonSources {
       'server',
       present(USUAL).find((file) => startsOnPort(modules, file)),
     ) ??
-    files.map((file) => applicationIn(modules, file)).find((one) => one !== undefined) ??
-    (hasDjango ? ({ type: 'django', file: 'manage.py' } as const) : undefined) ??
+    firstApplication(files) ??
+    (django?.home === '.' ? ({ type: 'django', file: django.manage } as const) : undefined) ??
     as(
       'server',
       scripts.slice(0, 1).find((file) => loadsServer(modules, file)),
     ) ??
     as('script', scripts[0]);
   const isServed = entry !== undefined && entry.type !== 'script';
-  const bare = isServed ? undefined : bareApplicationOf(modules, present(USUAL), entry?.file);
+  const bare = isServed
+    ? undefined
+    : (firstApplication(ofDjango) ?? bareApplicationOf(modules, present(USUAL), entry?.file));
   const handler = isServed ? undefined : anyHandler;
   return { entry, bare, handler, anyHandler, isExamined: modules.isExamined };
 }
@@ -96,12 +110,31 @@ export function pythonSources(directory: string, only?: string): PythonSources {
  */
 function applicationFiles(directory: string): readonly string[] {
   const scripts = entriesOf(directory).filter((entry) => entry.name.endsWith('.py'));
-  const inPackages = (parent: string): readonly string[] =>
-    entriesOf(join(directory, parent))
-      .filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(join(parent, entry.name)))
-      .flatMap(({ name }) => IN_PACKAGES.map((file) => join(parent, name, file)))
-      .sort();
-  return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...inPackages(''), ...inPackages('src')];
+  const packaged = ['', 'src'].flatMap((parent) => inPackages(directory, parent));
+  return [...USUAL, ...scripts.map(({ name }) => name).sort(), ...packaged];
+}
+
+function inPackages(directory: string, parent: string): readonly string[] {
+  return entriesOf(join(directory, parent))
+    .filter((entry) => entry.isDirectory() && !ENVIRONMENTS.includes(join(parent, entry.name)))
+    .flatMap(({ name }) => IN_PACKAGES.map((file) => join(parent, name, file)))
+    .sort();
+}
+
+/** Makes an application of a Django project in a subdirectory import its modules as its manage.py does. */
+function placed(application: Application, django: DjangoProject | undefined): Application {
+  const { file, module } = application;
+  if (django === undefined || !file.startsWith(`${django.home}/`)) return application;
+  const isInPackage = dirname(file) !== django.home;
+  return {
+    ...application,
+    module: isInPackage ? moduleName(relative(django.home, file)) : module,
+    searchPath: django.home,
+  };
+}
+
+function moduleName(file: string): string {
+  return file.replace(/(?:\/__init__)?\.py$/, '').replaceAll('/', '.');
 }
 
 /**
@@ -135,10 +168,7 @@ function applicationIn(modules: PythonModules, file: string): Application | unde
   const type =
     ofName === 'asgi' ? ofName : (own.application.interface ?? own.interface ?? ofFactory ?? ofName);
   if (type === undefined) return undefined;
-  const module = file
-    .replace(/^src\/(?=.*\/)/, '')
-    .replace(/(?:\/__init__)?\.py$/, '')
-    .replaceAll('/', '.');
+  const module = moduleName(file.replace(/^src\/(?=.*\/)/, ''));
   const sockets = socketsOf(modules.loadedBy(file));
   return { type, file, module, name, isFactory, ...(sockets && { sockets }) };
 }

@@ -15,6 +15,6 @@ it('keeps committed files in the manifest, unless they were collected again or a
   const file = join(directory, 'static/staticfiles.json');
   const run = async (): Promise<void> => writeFileSync(file, manifest({ 'b.js': 'b.2.js' }));
   const copy = { directory, root: directory, scratch: directory, notify: () => {}, run };
-  await collectStatic({ action: 'collect-static', shown: '', secrets: [] }, copy);
+  await collectStatic({ action: 'collect-static', manage: 'manage.py', shown: '', secrets: [] }, copy);
   expect(readFileSync(file, 'utf8')).toBe(manifest({ 'a.js': 'a.1.js', 'b.js': 'b.2.js' }));
 });

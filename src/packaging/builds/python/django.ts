@@ -7,7 +7,9 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ownFiles } from '../../files/own-files.ts';
-import { GUNICORN } from '../../python/gunicorn.ts';
+import { shellWord } from '../../files/source.ts';
+import { djangoProject } from '../../python/django-project.ts';
+import { gunicornFor } from '../../python/gunicorn.ts';
 import { scriptSource } from '../../python/scripts.ts';
 import type { CollectStaticStep, Step, Steps, WorkCopy } from '../step.ts';
 
@@ -46,10 +48,11 @@ const USUAL_PLACEHOLDER = 'placeholder-for-the-build-00000000000000000=';
 
 /**
  * Creates the step.
+ * @param manage the relative path of manage.py
  * @param secrets the names of the function's secrets that the build does not get
  */
-export function collectStaticStep(secrets: readonly string[]): Step {
-  return { action: 'collect-static', shown: 'python manage.py collectstatic', secrets };
+export function collectStaticStep(manage: string, secrets: readonly string[]): Step {
+  return { action: 'collect-static', shown: `python ${shellWord(manage)} collectstatic`, manage, secrets };
 }
 
 /**
@@ -87,14 +90,8 @@ function manifestIn(file: string): { readonly paths?: Readonly<Record<string, un
  * Runs collectstatic without the secrets, and if that fails, again with placeholders for them. Those are only
  * the second attempt, because settings may select a remote storage if a secret is set.
  */
-async function collect({ shown, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
-  const command = [
-    '.venv/bin/python',
-    'manage.py',
-    'shell',
-    '-c',
-    'import os; exec(os.environ["COLLECT"], {})',
-  ];
+async function collect({ shown, manage, secrets }: CollectStaticStep, copy: WorkCopy): Promise<void> {
+  const command = ['.venv/bin/python', manage, 'shell', '-c', 'import os; exec(os.environ["COLLECT"], {})'];
   const env = {
     COLLECT: scriptSource('collect_static.py'),
     HOSTS_FILE: join(copy.scratch, HOSTS_FILE),
@@ -127,5 +124,5 @@ export function hostSettingsOf({ build }: Steps, copy: WorkCopy): HostSettings |
 /** Returns the command that starts the module which the step has written, or undefined if there is none. */
 export function djangoCommand(directory: string): readonly string[] | undefined {
   if (!existsSync(join(directory, `${SERVER}.py`))) return undefined;
-  return ['sh', '-c', `exec .venv/bin/python ${GUNICORN} ${SERVER}`];
+  return ['sh', '-c', `exec .venv/bin/python ${gunicornFor(djangoProject(directory)?.home)} ${SERVER}`];
 }

@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { basename, relative } from 'node:path';
 import { isOnPath } from '../../../os/machine.ts';
+import { djangoProject } from '../../python/django-project.ts';
 import type { Project } from '../../kinds/project.ts';
 import { contains } from '../../files/left-out.ts';
 import { ownFiles } from '../../files/own-files.ts';
@@ -43,7 +44,7 @@ export function runsOnHost(
   const listed = requirements.listed.filter(({ isConditional }) => !isConditional);
   const names = namesOf({ ...requirements, listed });
   // Django imports packages by their names in its settings, so its code need not be parsed.
-  if (project.has('manage.py') && lacksDjangoPackage(directory, names)) return false;
+  if (djangoProject(directory) !== undefined && lacksDjangoPackage(directory, names)) return false;
   const missing = missingOnHost(directory, names, requirements.locals, counted);
   if (missing === undefined) return false;
   const { packages, lacksImport } = missing;

@@ -9,6 +9,7 @@ import { OWN_PLATFORM, thisMachine } from '../../../os/machine.ts';
 import type { Project } from '../../kinds/project.ts';
 import { ownFiles } from '../../files/own-files.ts';
 import { isMetByPython, pythonVersion, pythonWish } from '../../interpreters/wishes.ts';
+import { djangoProject } from '../../python/django-project.ts';
 import { pythonEnvironment } from '../../python/python.ts';
 import { collectStaticStep } from './django.ts';
 import { environmentMismatch, hostMismatch } from './installed.ts';
@@ -90,6 +91,7 @@ export async function pythonSteps(
   });
   const withheld = secrets.filter((name) => project.request.buildSecrets?.includes(name) !== true);
   const names = namesOf(requirements);
+  const django = names.includes('django') ? djangoProject(directory) : undefined;
   const added = servers.filter((name) => !names.includes(name));
   const server: Step = {
     action: 'python-servers',
@@ -101,7 +103,7 @@ export async function pythonSteps(
     ...steps,
     install: [...steps.install, ...(added.length === 0 ? [] : [server])],
     notes: [...(steps.notes ?? []), ...(note === undefined ? [] : [note])],
-    build: project.has('manage.py') && names.includes('django') ? [collectStaticStep(withheld)] : [],
+    build: django === undefined ? [] : [collectStaticStep(django.manage, withheld)],
   });
 }
 
