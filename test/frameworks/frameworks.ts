@@ -274,8 +274,47 @@ export default () => exports.add(40, 2);
   expected: '42',
 };
 
+/** Like its template, it has a fixed port and only the script `dev`. */
+const elysia: Framework = {
+  name: 'Elysia, on Bun',
+  documentation: 'https://elysiajs.com/quick-start',
+  tools: ['npm'],
+  files: {
+    'package.json': '{"name": "app", "scripts": {"dev": "bun run --watch src/index.ts"}}',
+    'src/index.ts': `import { Elysia } from 'elysia';
+
+new Elysia().get('/', () => \`Hello from \${typeof Bun.password.hash}\`).listen(3000);
+`,
+  },
+  make: `${NPM} elysia`,
+  expected: 'Hello from function',
+};
+
+/** With `--cached-only`, it fails unless the artifact has its imports. */
+const deno: Framework = {
+  name: 'Hono, on Deno',
+  documentation: 'https://hono.dev/docs/getting-started/deno',
+  tools: ['npm'],
+  files: {
+    'deno.json':
+      '{"imports": {"hono": "npm:hono"}, "tasks": {"start": "deno run --cached-only --allow-net main.ts"}}',
+    'main.ts': `import { Hono } from 'hono';
+
+Deno.serve(new Hono().get('/', (c) => c.text('Hello Deno!')).fetch);
+`,
+  },
+  make: 'true',
+  expected: 'Hello Deno!',
+};
+
+const djangoInSrc: Framework = {
+  ...django,
+  name: 'Django, in src',
+  make: `mkdir src && ${django.make.replace(/\.$/, 'src')}`,
+};
+
 export const FRAMEWORKS: readonly Framework[] = [
-  ...[hono, express, ...managers, vite, viteMiddleware, next, svelteKit, nuxt, astro],
-  ...[flask, fastapi, uv, django, go, sharp, webAssembly],
+  ...[hono, express, ...managers, vite, viteMiddleware, next, svelteKit, nuxt, astro, elysia, deno],
+  ...[flask, fastapi, uv, django, djangoInSrc, go, sharp, webAssembly],
   ...INITIALIZED,
 ];

@@ -98,7 +98,7 @@ async function installFromNpm({ packages }: Tool, home: string, copy: WorkCopy):
  * Returns the lines of the project's .npmrc that replace the public registry. They are part of the tool's key
  * in the cache, so a tool from one registry is not used for a project with another.
  */
-function registrySettings({ root }: WorkCopy): string {
+export function registrySettings({ root }: WorkCopy): string {
   const lines = linesOf(join(root, '.npmrc')).filter((line) => /^(?:registry\s*=|\/\/|_auth)/.test(line));
   return lines.some((line) => line.startsWith('registry')) ? lines.join('\n') : '';
 }

@@ -44,8 +44,9 @@ const SPRING_BOOT = /\borg\.springframework\.boot\b|\bplugins\.spring(?:framewor
 const COMMENT = /<!--[^]*?-->|^\s*\/\/.*/gm;
 
 /**
- * Returns the hint for a Java project without a command. Only Spring Boot is known to leave one jar that reads
- * `server.port`. The hint takes the largest jar, because a build may also leave one without dependencies.
+ * Returns the hint for a Java project without a command. Only Spring Boot is known to leave one jar that
+ * reads `server.port`. The hint takes the largest jar, because a build may also leave one without
+ * dependencies.
  * @param jars the directory of the build's jars
  */
 function javaHint(project: Project, build: readonly string[], jars: string): string {

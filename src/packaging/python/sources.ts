@@ -44,8 +44,8 @@ export type PythonEntry =
 export interface PythonSources {
   readonly entry: PythonEntry | undefined;
   /**
-   * A plain WSGI or ASGI function, or a Django project that only its manage.py leads to. It is started only if
-   * the directory has no other server.
+   * A plain WSGI or ASGI function, or a Django project that only its manage.py leads to. It is started only
+   * if the directory has no other server.
    */
   readonly bare: Application | undefined;
   /**

@@ -4,6 +4,7 @@
  * background processes. table.ts passes each project's recipe, which has the steps for the code that serves
  * requests, through this file.
  */
+import { denoImportSteps } from '../builds/deno-steps.ts';
 import { goStep } from '../builds/go-step.ts';
 import { stepsForCommand } from '../builds/needed-steps.ts';
 import { staleGoProgram } from '../builds/stale-output.ts';
@@ -42,12 +43,16 @@ async function addSteps(project: Project, ofWeb: Steps): Promise<Steps> {
   for (const written of Object.values(project.tasks.commands)) {
     const { programs } = withGoPrograms(project, written);
     const own = await (programs.length > 0 ? goSteps(project, programs) : packageSteps(project, written));
-    const known = [...steps.install, ...steps.build];
-    const isNew = (step: Step): boolean => !known.some((other) => isSameWork(step, other));
-    const added = { ...own, build: own.build.filter(isNew) };
-    if (hasSteps(added) && own.install.every(isNew)) steps = joinedSteps([steps, added]);
+    steps = withNewWork(withNewWork(steps, own), denoImportSteps(project, written));
   }
   return steps;
+}
+
+function withNewWork(steps: Steps, own: Steps): Steps {
+  const known = [...steps.install, ...steps.build];
+  const isNew = (step: Step): boolean => !known.some((other) => isSameWork(step, other));
+  const added = { ...own, build: own.build.filter(isNew) };
+  return hasSteps(added) && own.install.every(isNew) ? joinedSteps([steps, added]) : steps;
 }
 
 function isSameWork(step: Step, other: Step): boolean {

@@ -31,3 +31,11 @@ it('names an SDK for Node that package.json does not list', async () => {
     hint: expect.stringContaining('add it to package.json: npm install @aws-sdk/client-s3') as string,
   });
 });
+
+it.each([
+  ['ReferenceError: Bun is not defined', 'Bun'],
+  ["Only URLs with a scheme in: file, data, and node are supported. Received protocol 'bun:'", 'Bun'],
+  ['ReferenceError: Deno is not defined', 'Deno'],
+])('%s: it needs %s', async (output, runtime) => {
+  expect(await hintFor('', output)).toContain(`to run it on ${runtime}`);
+});
