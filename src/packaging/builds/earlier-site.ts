@@ -1,6 +1,7 @@
 /**
- * Keeps the site that the user's own build has written out of baton's work copy, because few generators delete
- * the page of a source that is gone. kinds/table.ts calls this for a project that may be a static site.
+ * Keeps the site that the user's own build has written out of baton's work copy, because few generators
+ * delete the page of a source that is gone. kinds/table.ts calls this for a project that may be a static
+ * site.
  *
  * Only the build shows where it writes. So the earlier site is recognized as a directory with an index page,
  * which Git ignores and in which it tracks no file.
@@ -48,7 +49,9 @@ export function withoutEarlierSite(directory: string, assets: AssetsKey | undefi
   };
 }
 
-/** Returns the existing directory in the project that the key `assets` names, or undefined if it names none. */
+/**
+ * Returns the existing directory in the project that the key `assets` names, or undefined if it names none.
+ */
 function declaredBy(assets: AssetsKey | undefined, directory: string): readonly string[] | undefined {
   if (assets?.directory === undefined) return undefined;
   const paths = [resolve(assets.from, assets.directory), resolve(directory, assets.directory)];

@@ -99,7 +99,9 @@ export class ImportedFiles {
   }
 }
 
-/** Takes each pair of strings for an alias, since the file may have comments. Other pairs lead to no module. */
+/**
+ * Takes each pair of strings for an alias, since the file may have comments. Other pairs lead to no module.
+ */
 function aliasesIn(directory: string, text: string): readonly Alias[] {
   const pairs = [...text.matchAll(ALIAS)].map(([, key = '', value = '']) => [key, value] as const);
   const base = pairs.find(([key]) => key === 'baseUrl')?.[1];

@@ -5,7 +5,7 @@
  * them on a worker as it does here.
  *
  * Development dependencies outside its directory, and the dependencies of the workspace's root, are included
- * only if its code or command names them.
+ * only if its code or command names them, or a tool such as tsx loads them.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
@@ -19,23 +19,26 @@ import { workspaceOf } from '../files/project-root.ts';
 import { shellWord } from '../files/source.ts';
 import type { Filter, Tree } from '../artifact/tree.ts';
 import { commandWords, isRun } from './command-words.ts';
+import { loadedByRunner, nodemonLines, RUNNERS } from './runners.ts';
 
 /**
  * Returns the files to add to the artifact, and the shell command that sets the PATH. The result is undefined
  * if the program's directory has all that it needs, once its links are replaced by their targets.
  * @param named the imports and strings that were found in the program's code
+ * @param needsAllTools whether the program may load any of its development dependencies
  */
 export function packagesOutside(
   home: string,
   command: readonly string[],
   named: NamedFiles,
+  needsAllTools: boolean,
 ): Needs | undefined {
   const own = join(home, 'node_modules');
   const workspace = workspaceOf(home);
   // Outside a workspace, a directory with its own node_modules is not searched above. A build such as
   // .next/standalone has the manifest of its project, and exactly the packages that it needs.
   const looksAbove = workspace !== undefined || !existsSync(own);
-  const words = commandWords(home, command);
+  const words = commandWords(home, [...command, ...nodemonLines([home], commandWords(home, command))]);
   const search = new PackageSearch(home, looksAbove);
   const { dependencies = {}, optionalDependencies = {}, devDependencies = {} } = manifestOf(home);
   const linked = linksIn(own)
@@ -55,7 +58,11 @@ export function packagesOutside(
         ((name in devDependencies || ofRoot.includes(name)) && named.texts.has(name)) ||
         isRun(name, home, words),
     ),
+    ...(needsAllTools ? Object.keys(devDependencies) : []),
   ];
+  const runners = workspace === undefined ? [] : [...RUNNERS].filter((name) => isRun(name, home, words));
+  names.push(...runners.flatMap((name) => loadedByRunner(name, home)));
+  if (runners.includes('ts-node')) names.push(...tools.filter((name) => name.startsWith('@types/')));
   const isWanted = (name: string): boolean => rules.of(join(own, name), true) !== 'ignored';
   for (const name of names.filter(isWanted)) search.need(name, home);
   for (const [directory, imports] of named.imports)

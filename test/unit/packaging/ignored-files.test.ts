@@ -1,4 +1,7 @@
-/** In a Git checkout, a server is deployed without the files that Git ignores, and a site is built without its earlier self. */
+/**
+ * In a Git checkout, a server is deployed without the files that Git ignores, and a site is built without its
+ * earlier self.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';

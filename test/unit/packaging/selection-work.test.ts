@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { project } from './served.ts';
 
-/** Creates a checkout with `count` folders or modules of each sort that the selection compares with others. */
+/**
+ * Creates a checkout with `count` folders or modules of each sort that the selection compares with others.
+ */
 function checkout(count: number): string {
   const numbers = Array.from({ length: count }, (_, i) => i);
   const files = numbers.flatMap((i) => [

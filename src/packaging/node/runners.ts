@@ -1,13 +1,14 @@
 /**
  * Knows the development dependencies that only run a program: tsx, ts-node and nodemon. Other tools may load
- * any package as a plugin, but the packages that these load are known. development-packages.ts keeps those.
+ * any package as a plugin, but the packages that these load are known. development-packages.ts and
+ * workspace.ts keep those.
  */
 import { join } from 'node:path';
-import { wordsOf } from '../../files/data-files.ts';
-import { entriesOf } from '../../files/own-files.ts';
-import { codeOf } from '../../files/source.ts';
-import { manifestOf } from '../../node/installed-packages.ts';
-import { packageNameIn } from '../../node/package-loads.ts';
+import { wordsOf } from '../files/data-files.ts';
+import { entriesOf } from '../files/own-files.ts';
+import { codeOf } from '../files/source.ts';
+import { manifestOf } from './installed-packages.ts';
+import { packageNameIn } from './package-loads.ts';
 
 export const RUNNERS: ReadonlySet<string> = new Set(['tsx', 'ts-node', 'nodemon']);
 /** Matches the settings of tsconfig.json for which tsx needs a package. */
@@ -39,7 +40,9 @@ export function nodemonLines(homes: readonly string[], words: ReadonlySet<string
   return !hasCommand && scripts.some((name) => name.endsWith('.ts')) ? ['ts-node'] : lines;
 }
 
-/** Returns the names of the packages that a runner may load in a directory, although it does not declare them. */
+/**
+ * Returns the names of the packages that a runner may load in a directory, although it does not declare them.
+ */
 export function loadedByRunner(runner: string, home: string): readonly string[] {
   const files = entriesOf(home).flatMap(({ name }) =>
     /^tsconfig.*\.json$/.test(name) ? join(home, name) : [],
