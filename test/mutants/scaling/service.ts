@@ -7,7 +7,11 @@ import type { Edit, Mutant } from '../mutant.ts';
 const AWAITED = 'src/core/leader/sandboxes/awaited.ts';
 
 function mutant(id: string, title: string, edit: Edit): Mutant {
-  const tests = ['test/sim/service/scenarios.test.ts', 'test/sim/service/service.test.ts', 'test/sim/handovers/handovers.test.ts'];
+  const tests = [
+    'test/sim/service/scenarios.test.ts',
+    'test/sim/service/service.test.ts',
+    'test/sim/handovers/handovers.test.ts',
+  ];
   return { id, group: 'placement', title, source: 'own', edits: [edit], checks: ['tests'], tests };
 }
 

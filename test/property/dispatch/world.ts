@@ -238,6 +238,7 @@ export class World {
       case 'close':
       case 'cut':
       case 'break-off':
+      case 'take-back':
         ok(this.running.has(effect.ticket.payload), 'only a running request is closed or cut');
         return;
       case 'demand':

@@ -274,8 +274,10 @@ describe('a rollback after a failed start', () => {
       apply({ ...route(FN, {}), settled: { specIndex: record().specIndex, routes: record().routes } });
     }
   }
-  const fail = (): unknown => apply({ ...route(FN, { ifGeneration: record().generation }), outcome: 'failed' });
-  const choose = (routes: Record<number, number>): unknown => apply({ ...route(FN, { routes }), isReversible: true });
+  const fail = (): unknown =>
+    apply({ ...route(FN, { ifGeneration: record().generation }), outcome: 'failed' });
+  const choose = (routes: Record<number, number>): unknown =>
+    apply({ ...route(FN, { routes }), isReversible: true });
   /** Returns the revisions to which repeated rollbacks lead. */
   function targets(): number[] {
     const numbers = [];
