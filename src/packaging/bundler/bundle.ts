@@ -18,7 +18,7 @@ import { ownPackage } from './own-package.ts';
 import { declaresRequire, ownRequire } from './own-require.ts';
 import { TOLD } from './runtime-names.ts';
 import { runtimeNeeds, type Output, type RuntimeNeeds } from './runtime-needs.ts';
-import { invalidPath } from '../files/source.ts';
+import { invalidPath, shellWord } from '../files/source.ts';
 
 export interface Bundle<Named> {
   /** The bundle's code and source map (module-places.ts). */
@@ -51,6 +51,11 @@ const NOT_FOUND = /^Could not resolve "(.+)"$/;
 /** esbuild reports a byte that is not UTF-8 as a syntax error. */
 const UNDECODABLE = /^Unexpected "\\x[89a-f]/;
 const PACKAGE_NAME = /^(?:@[\w.-]+\/)?\w[\w.-]*/;
+/** The imports that only another runtime resolves, with that runtime and the start of its command. */
+const OF_RUNTIMES = [
+  [/^bun(?::|$)/, 'Bun', 'bun'],
+  [/^(?:npm|jsr):/, 'Deno', 'deno run -A'],
+] as const;
 const NO_LOADER = /^No loader is configured for "(\.[^"]+)" files: (.+)$/;
 
 /**
@@ -192,6 +197,12 @@ function refusal(
     return invalidPath(
       `${shown}: ${absent} exists only on Cloudflare${place}`,
       'remove the import: export default { fetch }, and use its parameters env and ctx',
+    );
+  const [, runtime, command] = OF_RUNTIMES.find(([pattern]) => pattern.test(absent)) ?? [];
+  if (runtime !== undefined)
+    return invalidPath(
+      `${shown}: the import "${absent}" needs ${runtime}${place}`,
+      `give its start command, as in: -- ${command} ${shellWord(nameOf(entry))}`,
     );
   if (/^(?:@aws-sdk\/|aws-sdk(?:\/|$))/.test(absent))
     return invalidPath(

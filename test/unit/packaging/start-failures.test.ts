@@ -39,3 +39,15 @@ it.each([
 ])('%s: it needs %s', async (output, runtime) => {
   expect(await hintFor('', output)).toContain(`to run it on ${runtime}`);
 });
+
+it.each([
+  ['bun:sqlite', '-- bun src/main.ts'],
+  ['bun', '-- bun src/main.ts'],
+  ['npm:fastify@5', '-- deno run -A src/main.ts'],
+  ['jsr:@std/http', '-- deno run -A src/main.ts'],
+])('does not advise npm for an import of %s', async (name, command) => {
+  const directory = project({ 'src/main.ts': 'import "./db.ts";', 'src/db.ts': `import "${name}";` });
+  await expect(packageFunction(directory)).rejects.toMatchObject({
+    hint: `give its start command, as in: ${command}`,
+  });
+});
