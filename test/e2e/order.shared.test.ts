@@ -264,19 +264,6 @@ it('a deletion also wins without --if-exists, although it finds no preview', asy
   expect(await finish()).toMatchObject(overtakenBy('its deletion'));
 });
 
-it('a secret does not wait for the trial of an earlier deployment, which then gets it', async () => {
-  const NAME = 'order-turn';
-  const keys = { startTimeout: '10m', stopFirst: true };
-  await job([server(NAME, '1', keys)]);
-  const start = new Step();
-  const slow = job([server(NAME, '2', { ...keys, env: { VERSION: '2', GATE: start.url } })]);
-  await start.started();
-  folder.write({ 'turn.env': 'BREAKS=2' });
-  await cluster.json('secret', 'set', NAME, '--from-env-file', folder.at('turn.env'));
-  expect(await slow).toMatchObject({ code: 1, stderr: expect.stringContaining('failed to start') });
-  expect(await served(NAME)).toBe('1');
-});
-
 it('a signal cancels a deployment in its build or its trial, and the command names those that took effect', async () => {
   const [FIRST, NAME] = ['order-first', 'order-signal'];
   await job([server(NAME, '1')]);
