@@ -40,8 +40,8 @@ export const rollouts: readonly Mutant[] = [
     'in a full cluster a new revision waits for ever for room beside the old one (RO3)',
     {
       file: 'src/core/leader/capacity/candidates.ts',
-      find: 'return ready.slice(1).sort(',
-      replace: 'return ready.slice(ready.length).sort(',
+      find: 'ready.slice(1).filter(',
+      replace: 'ready.slice(ready.length).filter(',
     },
   ),
   mutant('rollout-not-resumed', 'a new leader leaves a rollout where its predecessor ended (RO4)', {

@@ -60,7 +60,7 @@ export const sessions: readonly Mutant[] = [
   mutant(
     'callers-wait-for-surplus',
     'returns: a surplus sandbox counts toward the scale, and takes no requests',
-    { file: SURPLUS, find: "publishAs(s, placed, 'ready');", replace: '' },
+    { file: SURPLUS, find: "again');\n    publishAs(s, placed, 'ready');", replace: "again');" },
   ),
   mutant(
     'subscribers-stay',
