@@ -179,6 +179,7 @@ export const putFunction: Call<'putFunction'> = {
       trialSkipped,
       stagedSecrets,
       notCloned: result.notCloned,
+      isClonable: result.isClonable,
       trialStartMs: trialStartMs && Math.round(trialStartMs),
       revision: revision.number,
       unchanged: isUnchanged,

@@ -149,6 +149,7 @@ type Answer = Omit<
   | 'trialSkipped'
   | 'trialStartMs'
   | 'triggerWarnings'
+  | 'isClonable'
   | 'volumeWarnings'
   | 'volumeRisks'
   | 'discardedFiles'

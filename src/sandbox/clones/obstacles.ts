@@ -6,14 +6,17 @@ import { constants, readdirSync, readlinkSync, statSync } from 'node:fs';
 import type { SandboxSpec } from '../../core/model/function.ts';
 import type { Loaded, Reopened } from '../../runtime/protocol-clones.ts';
 import { textOf } from '../../os/kernel-files.ts';
+import { looksLikePython } from '../process/commands/python-command.ts';
 
 export const NOT_COVERED =
   'only JavaScript handlers, exported applications and Python web servers can be cloned';
 
 const NODE = /(?:^|\/)(?:node|npm|npx)$/;
+/** The main thread, four of V8, four of libuv, and one each for delayed tasks and the inspector's signal. */
+const NODE_THREADS = 11;
 /** `sl local remote st … inode`, in hexadecimal except for the inode (proc_net(5)). */
 const TCP_ROW = /^ *\d+: \w+:(\w{4}) \w+:(\w{4}) (\w\w)(?: +\S+){5} +(\d+)/gm;
-const LISTENING = '0A';
+const [ESTABLISHED, LISTENING] = ['01', '0A'];
 /** A mapping that a fork does not copy (proc_pid_maps(5)). */
 const SHARED_MEMORY = /^\S+ rw.s /m;
 /** Its bit in `CapEff` (capabilities(7)). */
@@ -137,4 +140,17 @@ function describeSocket(pid: number, inode: number): string {
   return socket.state === LISTENING
     ? `a server on port ${socket.local}`
     : `an open connection to port ${socket.remote}`;
+}
+
+/**
+ * A guess from a sandbox that has just booted, for the field `isClonable` of a deployment's reply.
+ * @param port on which it serves
+ */
+export function looksClonable(spec: SandboxSpec, pids: readonly number[], port: number | undefined): boolean {
+  const isModule = spec.runtime === 'javascript';
+  if (obstacleInSpec(spec) !== undefined || !(isModule || looksLikePython(spec))) return false;
+  const all = jailedProcesses(pids);
+  if (all.some(({ threads }) => threads > (isModule ? NODE_THREADS : 1))) return false;
+  const served = spec.port ?? port;
+  return tcpSockets(all[0]?.pid ?? 0).every(({ state, local }) => state !== ESTABLISHED || local === served);
 }

@@ -34,7 +34,7 @@ const DIRECTORY = existsSync(join(dirname(SHIM), 'sitecustomize.py'))
 /** The variable that has the server's port, for each use of the modules. A clone runs its hooks too. */
 const VARIABLES = { template: 'BATON_TEMPLATE_PORT', hooks: 'BATON_HOOKS_PORT' } as const;
 
-function looksLikePython({ runtime, command }: SandboxSpec): boolean {
+export function looksLikePython({ runtime, command }: SandboxSpec): boolean {
   return runtime === 'program' && PYTHON.test(command.join(' '));
 }
 

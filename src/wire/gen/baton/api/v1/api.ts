@@ -700,6 +700,10 @@ export interface PutFunctionReply {
   readonly notCloned?:
     | string
     | undefined;
+  /** The function lacks `clone`, which would probably take effect. */
+  readonly isClonable?:
+    | boolean
+    | undefined;
   /** One URL for each of the function's routes, with the scheme and port of a data plane. */
   readonly routeUrls: readonly string[];
   /** Of the function's hosts. Empty while the cluster neither has nor orders certificates. */
@@ -8417,6 +8421,7 @@ function createBasePutFunctionReply(): PutFunctionReply {
     removed: [],
     trialStartMs: undefined,
     notCloned: undefined,
+    isClonable: undefined,
     routeUrls: [],
     certificates: [],
     keptSettings: [],
@@ -8487,6 +8492,9 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
     }
     if (message.notCloned !== undefined) {
       writer.uint32(5042).string(message.notCloned);
+    }
+    if (message.isClonable !== undefined) {
+      writer.uint32(5048).bool(message.isClonable);
     }
     for (const v of message.routeUrls) {
       writer.uint32(802).string(v!);
@@ -8690,6 +8698,14 @@ export const PutFunctionReply: MessageFns<PutFunctionReply> = {
             }
 
             message.notCloned = reader.string();
+            continue;
+          }
+          case 631: {
+            if (tag !== 5048) {
+              break;
+            }
+
+            message.isClonable = reader.bool();
             continue;
           }
           case 100: {
