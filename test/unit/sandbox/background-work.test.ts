@@ -16,7 +16,7 @@ interface Handler {
   readonly drainedAgain?: number;
 }
 
-/** @returns when it is killed, and when it is told to stop waiting for its work */
+/** @returns the times of its kill and of the order to abort its work */
 async function play(handler: Handler, terms = TERMS): Promise<{ killed: number; overdue?: number }> {
   const { promises = [], blockedFrom = NEVER, drainedAgain = NEVER } = handler;
   const clock = manualClock();
