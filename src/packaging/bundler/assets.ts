@@ -27,6 +27,11 @@ export const LOADERS: Readonly<Record<string, Loader>> = Object.fromEntries([
   ...BYTES.map((extension) => [extension, 'binary']),
 ]);
 
+/** Whether only the bundler can import a file, so that it is bundled even if its package is copied. */
+export function isAsset(file: string): boolean {
+  return extname(file) === '.wasm' || Object.hasOwn(LOADERS, extname(file));
+}
+
 /**
  * The plugin for a Cloudflare Worker, which imports bytes as an ArrayBuffer. Any other module gets a
  * Uint8Array.

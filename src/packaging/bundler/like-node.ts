@@ -7,8 +7,9 @@
  * The plugin replaces such an import by a small generated module. The constants below name its esbuild
  * namespaces, one for each kind of generated module.
  */
-import { relative, sep } from 'node:path';
-import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild';
+import { extname, relative, sep } from 'node:path';
+import type { ImportKind, OnResolveArgs, OnResolveResult, Plugin, PluginBuild, ResolveResult } from 'esbuild';
+import { isAsset } from './assets.ts';
 import {
   isModule,
   manifestOf,
@@ -81,14 +82,9 @@ async function resolveLikeNode(
 ): Promise<OnResolveResult | undefined> {
   const from = packageOf(importer);
   if (from === undefined && packages.isEmpty) return undefined;
-  const found = await build.resolve(path, {
-    importer,
-    namespace,
-    resolveDir,
-    kind,
-    with: attributes,
-    pluginData: OWN,
-  });
+  const resolveAs = (as: ImportKind): Promise<ResolveResult> =>
+    build.resolve(path, { importer, namespace, resolveDir, kind: as, with: attributes, pluginData: OWN });
+  const found = await resolveAs(kind);
   if (found.errors.length > 0) {
     if (from === undefined) return undefined;
     return kind === 'require-resolve' ? { path, external: true } : { path, namespace: MISSING };
@@ -97,6 +93,14 @@ async function resolveLikeNode(
   if (found.external || owner === undefined || owner.directory === from?.directory || !packages.has(owner))
     return undefined;
   if (kind === 'require-resolve') return { path, external: true };
+  const { type } = attributes;
+  if (extname(found.path) === '.json' && (type ?? 'json') === 'json') {
+    // Only require() loads JSON without an attribute, and it gives the object that the package itself has. If
+    // the package's "exports" offer the file only to `import`, it is bundled.
+    const required = await resolveAs('require-call');
+    return required.path === found.path ? { path, namespace: COPIED } : undefined;
+  }
+  if (type !== undefined || isAsset(found.path)) return undefined;
   if (kind === 'require-call') return { path, namespace: COPIED };
   const exact = exactPath(path, found.path, owner);
   if (isModule(found.path)) return { path: exact, external: true };

@@ -102,6 +102,35 @@ export default () => [version, ${name}('old')];`,
 });
 
 describe('an installed package that needs its files', () => {
+  it.each(['commonjs', 'module'])(
+    'of the type %s offers its data as a bundled package does',
+    async (type) => {
+      const exports = { '.': './index.cjs', './only': { import: './only.json' }, './*': './*' };
+      folder.write({
+        'node_modules/atlas/package.json': JSON.stringify({ version: '2.0.0', type, exports }),
+        'node_modules/atlas/binding.gyp': '',
+        'node_modules/atlas/index.cjs': 'exports.cities = require("./cities.json");',
+        'node_modules/atlas/cities.json': '["Oslo"]',
+        'node_modules/atlas/only.json': '7',
+        'node_modules/atlas/notes.txt': 'north',
+        'required.cjs': 'module.exports = require("atlas/cities.json");',
+        'index.js': `import { cities } from 'atlas';
+import marked from 'atlas/cities.json' with { type: 'json' };
+import plain from 'atlas/cities.json';
+import { version } from 'atlas/package.json';
+import only from 'atlas/only' with { type: 'json' };
+import notes from 'atlas/notes.txt';
+import required from './required.cjs';
+export default async () => {
+  const late = [await import('atlas/cities.json'), await import('atlas/cities.json', { with: { type: 'json' } })];
+  const all = [marked, plain, required, ...late.map((one) => one.default)];
+  return [marked, all.every((one) => one === cities), version, only, notes];
+};`,
+      });
+      expect(await folder.answer('.')).toEqual([['Oslo'], true, '2.0.0', 7, 'north']);
+    },
+  );
+
   it('keeps them, and its dependencies their versions', async () => {
     folder.write({
       'node_modules/font/package.json': '{"dependencies": {"same": "1"}}',
