@@ -20,11 +20,6 @@ const APIS: readonly (readonly [string, RegExp, string])[] = [
     /\b(?:request|req|raw)\.cf\b/,
     'it is empty, because baton has no data about a caller’s location',
   ],
-  [
-    'addEventListener',
-    /(?<![.\w])(?:self\.)?addEventListener\(\s*['"](?:fetch|scheduled)['"]/,
-    'baton runs only modules; write export default { fetch }',
-  ],
 ];
 
 /**

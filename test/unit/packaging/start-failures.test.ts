@@ -15,6 +15,8 @@ async function hintFor(main: string, output: string): Promise<string | undefined
 it.each([
   ["ModuleNotFoundError: No module named 'boto3'", 'includes boto3'],
   ["Function 'function' is not defined in the provided module.", 'FUNCTION_TARGET'],
+  ['ReferenceError: addEventListener is not defined', 'write export default { fetch }'],
+  ['TypeError: self.addEventListener is not a function', 'write export default { fetch }'],
   ['exit 0 before it listened', 'add functions-framework to requirements.txt'],
   ['expected AWS Lambda environment variables [AWS_LAMBDA_RUNTIME_API]', '--set lambda.event=2.0'],
 ])('%s: %s', async (output, hint) => {
