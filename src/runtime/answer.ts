@@ -1,14 +1,13 @@
 /** What a handler returned, as a Response. */
-import { Blob } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { IncomingMessage } from 'node:http';
-import { URLSearchParams } from 'node:url';
 import { isAnyArrayBuffer, isNativeError } from 'node:util/types';
+import { Blob, Buffer, URLSearchParams } from './node-globals.ts';
 import { undici, webStreams } from './undici.ts';
 import { webClasses } from './web-classes.ts';
 
 /** Node's own, because a function may replace the global with a polyfill. */
-const streams = (): typeof ReadableStream => webStreams().ReadableStream;
+const streams = (): typeof globalThis.ReadableStream => webStreams().ReadableStream;
 
 /** @throws TypeError that names a value which callers cannot get */
 export function toResponse(value: unknown): Response {

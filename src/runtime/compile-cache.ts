@@ -8,6 +8,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
 import Module from 'node:module';
 import { basename, join } from 'node:path';
+import { Buffer } from './node-globals.ts';
 import type { CompileCacheFiles } from './protocol.ts';
 
 /** Node has all three since 22.10. */

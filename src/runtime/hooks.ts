@@ -2,6 +2,7 @@
  * The hooks by which a function prepares for being paused or cloned, and continues afterwards. Their type is
  * `Hook` in function.d.ts.
  */
+import { setImmediate } from './node-globals.ts';
 import type { HookName } from './protocol.ts';
 import { defaultOf } from './web-handler.ts';
 

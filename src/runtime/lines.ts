@@ -6,6 +6,7 @@ import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
 import { limits } from '../lib/limits.ts';
 import { shortened } from '../lib/text.ts';
+import { Buffer, setImmediate } from './node-globals.ts';
 
 export function eachLine(
   stream: Readable,

@@ -1,6 +1,7 @@
 /** Marks the function's output for the worker, which reads it with lines.ts. */
 import { currentCallLabel } from './current-call.ts';
 import { CALL_MARK, STDERR_BEGINS, STDERR_ENDS } from './lines.ts';
+import { Buffer, process } from './node-globals.ts';
 
 type Done = (error?: Error | null) => void;
 type Write = (chunk: string | Uint8Array, encoding?: BufferEncoding | Done, done?: Done) => boolean;

@@ -5,6 +5,8 @@
 import type { Context, Env, ScheduledController } from '../../function.d.ts';
 import { SCHEDULED_PATH } from '../lib/formats.ts';
 import { logError } from './log-error.ts';
+import { URL } from './node-globals.ts';
+import { webClasses } from './web-classes.ts';
 
 type Fetch = (request: Request, env: Env, context: Context) => unknown;
 type Scheduled = (controller: ScheduledController, env: Env, context: Context) => unknown;
@@ -23,7 +25,7 @@ export function withScheduled(main: object, fetch: Fetch | undefined): Fetch | u
     const controller = controllerOf(request);
     if (controller !== undefined) return run(scheduled.bind(main) as Scheduled, controller, env, context);
     if (fetch !== undefined) return fetch(request, env, context);
-    return new Response('This function has only a scheduled handler\n', { status: 404 });
+    return new (webClasses().Response)('This function has only a scheduled handler\n', { status: 404 });
   };
 }
 
@@ -53,10 +55,10 @@ async function run(
   try {
     await scheduled({ ...tick, noRetry: () => void (mayRetry = false) }, env, { ...context, waitUntil });
     for (const promise of work) await promise;
-    return new Response(null, { status: 204 });
+    return new (webClasses().Response)(null, { status: 204 });
   } catch (error) {
     if (mayRetry) throw error;
     logError(error);
-    return new Response('The scheduled handler failed\n', { status: NO_RETRY });
+    return new (webClasses().Response)('The scheduled handler failed\n', { status: NO_RETRY });
   }
 }

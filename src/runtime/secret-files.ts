@@ -3,6 +3,7 @@
  * along.
  */
 import { chownSync, statSync } from 'node:fs';
+import { process } from './node-globals.ts';
 
 function isPrivate(file: string): boolean {
   const stat = statSync(file, { throwIfNoEntry: false });

@@ -12,6 +12,7 @@ import { duplexPair } from 'node:stream';
 import { inCallOf, pauseTracking } from './current-call.ts';
 import { DrainingServer } from './server/draining-server.ts';
 import { importModule } from './import-module.ts';
+import { setTimeout, URL } from './node-globals.ts';
 import type { StartModule } from './protocol.ts';
 import { toRequest } from './server/to-request.ts';
 import { sendResponse } from './web-handler.ts';

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { replacing, WITHOUT_GLOBALS } from '../fixtures/polyfills.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { http, TestCluster } from './harness.ts';
 
@@ -59,6 +60,12 @@ describe.for(RELEASES)('with Node %s', { timeout: 180_000 }, (release) => {
     const url = await deploy('handler', release, { 'index.mjs': HANDLER });
     expect(JSON.parse((await http(url)).body)).toEqual({ node: release, hasTextStream: false });
     expect((await http(url, { method: 'POST', body: 'echo' })).body).toBe('echo');
+  });
+
+  it('a handler may replace Node’s globals', async () => {
+    const url = await deploy('polyfills', release, { 'index.mjs': replacing() + WITHOUT_GLOBALS });
+    expect((await http(url)).body).toBe('größe');
+    expect((await http(`${url}/json`, { method: 'POST', body: '[1]' })).body).toBe('[1]');
   });
 
   it('a Lambda function responds', async () => {

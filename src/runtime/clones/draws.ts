@@ -5,6 +5,7 @@
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { findSourceMap, syncBuiltinESMExports } from 'node:module';
+import { Buffer, URL } from '../node-globals.ts';
 
 const DRAWING = /^(?:random|pseudoRandom|p?rng$|getRandomValues|generate(?:Key|Prime))/;
 const OPENING = /^(?:open|readFile)(?:Sync)?$/;

@@ -4,6 +4,7 @@
  */
 import { constants, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
+import { process } from '../node-globals.ts';
 import { reseed } from './reseeding.ts';
 
 /** The same on x64 and arm64. */

@@ -17,6 +17,8 @@ import { readFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { shortened } from '../../lib/text.ts';
+import { Buffer, process } from '../node-globals.ts';
+import { uptimeMs } from '../uptime.ts';
 import { stopWatchingDraws, watchDraws } from './draws.ts';
 import { Forker } from './forking.ts';
 import { NODE_FLAGS } from '../protocol-clones.ts';
@@ -151,9 +153,9 @@ function* linesOf(fd: number): Generator<string> {
 
 /** Ends outside of libuv's poll phase, whose events would be the template's. */
 async function untilSettled(forker: Forker): Promise<void> {
-  const endMs = performance.now() + SETTLE_MS;
+  const endMs = uptimeMs() + SETTLE_MS;
   do {
-    if (performance.now() > endMs) throw new Error('it has a file operation, lookup or connection under way');
+    if (uptimeMs() > endMs) throw new Error('it has a file operation, lookup or connection under way');
     await nextTurn();
   } while (forker.pendingRequests > 0);
 }

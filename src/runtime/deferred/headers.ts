@@ -4,7 +4,7 @@ import { nodeClasses } from '../node-classes.ts';
 import { HeaderList } from './header-list.ts';
 import { defineMembers } from './members.ts';
 
-type HeadersInit = ConstructorParameters<typeof Headers>[0];
+type HeadersInit = ConstructorParameters<typeof globalThis.Headers>[0];
 
 class Deferred {
   readonly #list: HeaderList;
@@ -32,7 +32,7 @@ defineMembers(Deferred, {
   methods: ['append', 'delete', 'get', 'has', 'set', 'getSetCookie', 'keys', 'values', 'entries', 'forEach'],
 });
 
-export const DeferredHeaders = Deferred as unknown as typeof Headers;
+export const DeferredHeaders = Deferred as unknown as typeof globalThis.Headers;
 
 // oxlint-disable-next-line typescript/unbound-method
 const { entries } = DeferredHeaders.prototype;

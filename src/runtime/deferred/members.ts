@@ -4,6 +4,7 @@
  */
 import { inspect } from 'node:util';
 import { nodeClasses, onNodeClasses } from '../node-classes.ts';
+import { process } from '../node-globals.ts';
 import type { WebClasses } from '../web-classes.ts';
 
 /** A property, not a private field: the requests and responses of Node 20 and 22 also work behind a proxy. */

@@ -4,6 +4,7 @@
  */
 import type { CallerRequest } from '../server/caller-request.ts';
 import { nodeClasses } from '../node-classes.ts';
+import { Buffer } from '../node-globals.ts';
 import { HeaderList } from './header-list.ts';
 import { headersOf, initForNode } from './headers.ts';
 import { BODY_METHODS, defineMembers, setState, STATE, type State } from './members.ts';
@@ -103,7 +104,7 @@ class Deferred {
 
 function construct(given: readonly unknown[]): Request {
   const converted = given.map((value, at) => (at === 0 ? requestForNode(value) : initForNode(value)));
-  return new (nodeClasses().Request)(...(converted as ConstructorParameters<typeof Request>));
+  return new (nodeClasses().Request)(...(converted as ConstructorParameters<typeof globalThis.Request>));
 }
 
 const stateOf = (value: unknown): RequestState | undefined =>
@@ -121,7 +122,7 @@ defineMembers(Deferred, {
   methods: ['clone', ...BODY_METHODS],
 });
 
-export const DeferredRequest = Deferred as unknown as typeof Request;
+export const DeferredRequest = Deferred as unknown as typeof globalThis.Request;
 
 export function requestOf(caller: CallerRequest): Request {
   return new Deferred(new RequestState(caller)) as unknown as Request;

@@ -4,6 +4,8 @@
  */
 import { types } from 'node:util';
 import { nodeClasses } from '../node-classes.ts';
+import { Buffer } from '../node-globals.ts';
+import { withNodeGlobals } from '../undici.ts';
 import { HeaderList, type Pair } from './header-list.ts';
 import { headersOf, initForNode, listFrom } from './headers.ts';
 import { BODY_METHODS, defineMembers, setState, STATE, type State } from './members.ts';
@@ -46,7 +48,8 @@ class ResponseState implements State<Response> {
   real(): Response {
     if (this.#real !== undefined) return this.#real;
     const { body, status, statusText, list } = this.#parts as Parts;
-    const real = new (nodeClasses().Response)(body, { status, statusText });
+    const { Response } = nodeClasses();
+    const real = withNodeGlobals(() => new Response(body, { status, statusText }));
     this.#real = real;
     // The list has the type of the body, unless the function has deleted it.
     real.headers.delete('content-type');
@@ -135,7 +138,7 @@ function stateFrom(body: unknown, init: unknown): ResponseState {
   const isWhole = body === null || typeof body === 'string' || isPlainBytes(body);
   const parts = isWhole ? partsOf(init, body !== null) : undefined;
   if (parts === undefined) {
-    const given = [body, initForNode(init)] as ConstructorParameters<typeof Response>;
+    const given = [body, initForNode(init)] as ConstructorParameters<typeof globalThis.Response>;
     return new ResponseState(undefined, new (nodeClasses().Response)(...given));
   }
   if (typeof body === 'string') return withText(parts, body, 'text/plain;charset=UTF-8');
@@ -155,7 +158,7 @@ class Deferred {
     return responseOf(nodeClasses().Response.error());
   }
 
-  static json(...given: Parameters<typeof Response.json>): Response {
+  static json(...given: Parameters<typeof globalThis.Response.json>): Response {
     const [data, init] = given;
     const parts = partsOf(init, true);
     const text = parts && (JSON.stringify(data) as string | undefined);
@@ -165,7 +168,7 @@ class Deferred {
     return responseOf(nodeClasses().Response.json(...given));
   }
 
-  static redirect(...given: Parameters<typeof Response.redirect>): Response {
+  static redirect(...given: Parameters<typeof globalThis.Response.redirect>): Response {
     return responseOf(nodeClasses().Response.redirect(...given));
   }
 }
@@ -182,7 +185,7 @@ defineMembers(Deferred, {
 });
 for (const name of ['error', 'json', 'redirect']) Object.defineProperty(Deferred, name, { enumerable: true });
 
-export const DeferredResponse = Deferred as unknown as typeof Response;
+export const DeferredResponse = Deferred as unknown as typeof globalThis.Response;
 
 export function responseOf(real: Response): Response {
   return new Deferred(new ResponseState(undefined, real)) as unknown as Response;

@@ -4,7 +4,11 @@
  * traffic.
  */
 import { logError } from '../log-error.ts';
+import { AbortSignal, Buffer, process, URL } from '../node-globals.ts';
 import type { Field, SiteRequest, SiteResponse } from './site-response.ts';
+
+/** The adapter is loaded before the function, which may replace it. */
+const { fetch } = globalThis;
 
 const HOPS_HEADER = 'x-site-revisions-back';
 /** Each may cost a cold start. */

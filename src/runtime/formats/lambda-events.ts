@@ -9,6 +9,8 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LAMBDA_BODY_BYTES, type LambdaEvent, type LambdaRoute } from '../../lib/formats.ts';
 import { isMap } from '../../lib/objects.ts';
+import { Buffer, process, URLSearchParams } from '../node-globals.ts';
+import { webClasses } from '../web-classes.ts';
 
 type Pairs = readonly (readonly [name: string, value: string])[];
 
@@ -220,7 +222,7 @@ function grouped(pairs: Pairs, combine: (values: readonly string[]) => unknown):
 
 /** @throws TypeError for a result that API Gateway rejects too */
 export function replyOf(format: LambdaEvent, returned: unknown): Reply {
-  if (returned instanceof Response)
+  if (returned instanceof webClasses().Response)
     throw new TypeError(
       'a Lambda handler returned a Response: to run it as a baton handler, make it the default export',
     );

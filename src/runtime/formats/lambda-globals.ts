@@ -3,6 +3,7 @@
  * https://docs.aws.amazon.com/lambda/latest/dg/configuration-envvars.html
  */
 import type { LambdaConfig } from '../../lib/formats.ts';
+import { process } from '../node-globals.ts';
 import { awslambda } from './lambda-stream.ts';
 
 /** By rising level, with the names of `AWS_LAMBDA_LOG_LEVEL`. */
@@ -19,7 +20,7 @@ const CONSOLE_METHODS = {
 export function prepareLambda({ handler }: LambdaConfig): void {
   setVariables(handler);
   Object.assign(globalThis, { awslambda });
-  // oxlint-disable-next-line no-console
+  const { console } = globalThis;
   Object.assign(console, { fatal: console.error });
   const level = Object.keys(CONSOLE_METHODS).indexOf(
     process.env['AWS_LAMBDA_LOG_LEVEL']?.toUpperCase() ?? '',

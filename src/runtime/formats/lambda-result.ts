@@ -3,6 +3,7 @@
  * `context.succeed`, and responds with null when the event loop is empty. From Node 24 on, it takes any
  * returned value, and has no callback. Handlers for both run here.
  */
+import { clearInterval, process, setInterval } from '../node-globals.ts';
 
 type Callback = (error?: unknown, result?: unknown) => void;
 export type LambdaHandler = (event: unknown, context: object, callback: Callback) => unknown;

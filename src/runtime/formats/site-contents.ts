@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
 import type { SiteFile } from '../../lib/formats.ts';
+import { Buffer } from '../node-globals.ts';
 
 export type Encoding = 'br' | 'gzip';
 

@@ -4,6 +4,9 @@
  */
 import type { ServerResponse } from 'node:http';
 import { types } from 'node:util';
+import { Buffer } from '../node-globals.ts';
+import { webStreams } from '../undici.ts';
+import { webClasses } from '../web-classes.ts';
 import { sendResponse, write } from '../web-handler.ts';
 
 /** A value that is there at once, unless it needs a read. The tracking of calls makes promises costly. */
@@ -34,11 +37,12 @@ export interface SiteResponse {
 
 /** For a handler, which gets copies of the bytes. */
 export function webResponseOf({ status, headers, body }: SiteResponse): Response {
+  const { Response } = webClasses();
   if (body === null || Buffer.isBuffer(body)) return new Response(body, { status, headers });
   const copies = async function* (): AsyncGenerator<Uint8Array> {
     for await (const piece of body) yield Buffer.from(piece);
   };
-  return new Response(ReadableStream.from(copies()), { status, headers });
+  return new Response(webStreams().ReadableStream.from(copies()), { status, headers });
 }
 
 /** @returns undefined if the response was written at once */

@@ -6,6 +6,8 @@
  */
 import type { RedirectRule, SiteConfig } from '../../lib/formats.ts';
 import { hasHashedName } from '../../lib/hashed-name.ts';
+import { Buffer, URL } from '../node-globals.ts';
+import { webClasses } from '../web-classes.ts';
 import { earlierScript } from './earlier-scripts.ts';
 import { FileResponses } from './file-responses.ts';
 import { RuleIndex } from './rule-index.ts';
@@ -43,7 +45,7 @@ export class Site {
 
   /** For a handler, which may read the body: it is not compressed. */
   async fetch({ method, url, headers: given }: Request): Promise<Response> {
-    const headers = new Headers(given);
+    const headers = new (webClasses().Headers)(given);
     headers.delete('accept-encoding');
     return webResponseOf(await this.serve({ method, url, headers }));
   }
@@ -264,5 +266,9 @@ function plain(status: number, text: string, headers: Readonly<Record<string, st
   const body = Buffer.from(`${text}\n`);
   const own = { 'content-type': 'text/plain;charset=UTF-8', 'content-length': `${body.length}` };
   // `Headers` checks a location, which may have text from the request.
-  return { status, headers: [...new Headers({ 'cache-control': 'no-store', ...own, ...headers })], body };
+  return {
+    status,
+    headers: [...new (webClasses().Headers)({ 'cache-control': 'no-store', ...own, ...headers })],
+    body,
+  };
 }

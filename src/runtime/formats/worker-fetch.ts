@@ -5,6 +5,9 @@
  * follow redirects.
  */
 
+import { ReadableStream } from 'node:stream/web';
+import { useClasses, webClasses } from '../web-classes.ts';
+
 /** workerd ignores these in a request that it sends, and Node rejects them. */
 const FRAMING = ['connection', 'expect', 'keep-alive', 'transfer-encoding'];
 
@@ -24,9 +27,11 @@ export function relaxRequests(): void {
       return Reflect.construct(target, [input, hasBody ? sendable(input, init) : init], newTarget) as Request;
     },
   });
+  useClasses(globalThis);
 }
 
-function sendable(input: Parameters<typeof fetch>[0], given: RequestInit | undefined): RequestInit {
+function sendable(input: string | URL | Request, given: RequestInit | undefined): RequestInit {
+  const { Headers, Request } = webClasses();
   const init = given instanceof Request ? optionsOf(given) : given;
   const request = input instanceof Request ? input : undefined;
   const headers = new Headers(init?.headers ?? request?.headers);

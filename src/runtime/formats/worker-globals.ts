@@ -1,5 +1,6 @@
 /** The globals of workerd that Node lacks: https://developers.cloudflare.com/workers/runtime-apis/ */
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { TransformStream, WritableStream } from 'node:stream/web';
 import { scheduler } from 'node:timers/promises';
 import { toBytes } from '../answer.ts';
 import { logError } from '../log-error.ts';
@@ -8,6 +9,7 @@ import { noteLength, relaxRequests } from './worker-fetch.ts';
 /** Call before the module is loaded. */
 export function addWorkerGlobals(): void {
   relaxRequests();
+  const { crypto, Headers } = globalThis;
   const cache = new EmptyCache();
   Object.assign(globalThis, {
     self: globalThis,

@@ -1,4 +1,6 @@
 /** Gives the handler of a Cloudflare Worker the request and the context that it has on Cloudflare. */
+import { withNodeGlobals } from '../undici.ts';
+import { webClasses } from '../web-classes.ts';
 import type { Handler } from '../web-handler.ts';
 import { noteLength } from './worker-fetch.ts';
 
@@ -19,8 +21,9 @@ export function asWorker(handler: Handler): Handler {
 }
 
 function workerRequest(original: Request): Request {
+  const { Request } = webClasses();
   // A Worker that forwards its request passes a redirect on to the caller.
-  const request = new Request(original, { redirect: 'manual' });
+  const request = withNodeGlobals(() => new Request(original, { redirect: 'manual' }));
   const { headers } = request;
   // A data plane sends this header only behind a trusted proxy, which may be Cloudflare.
   const behindProxy = headers.get('x-real-ip');

@@ -4,6 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { whenLeft } from '../caller-signal.ts';
+import { Buffer } from '../node-globals.ts';
+import { webStreams } from '../undici.ts';
 
 /** Read ahead of the handler, at most about this much. */
 const BUFFER_BYTES = 65_536;
@@ -59,6 +61,7 @@ export class CallerBody {
 
   /** Call this at most once. After {@link bytes} the stream is empty. */
   stream(): ReadableStream<Uint8Array> {
+    const { ReadableStream } = webStreams();
     if (this.#onEnd !== undefined) return new ReadableStream({ start: (reader) => reader.close() });
     return new ReadableStream<Uint8Array>(
       {

@@ -1,12 +1,11 @@
 /** A request of node:http, with the parts from which its web-standard `Request` is built. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { AbortController, URL } from '../node-globals.ts';
+import { withNodeGlobals } from '../undici.ts';
 import { CallerBody } from './caller-body.ts';
 import { keep, whenLeft } from '../caller-signal.ts';
 import { boundToCall } from '../current-call.ts';
 import { nodeClasses } from '../node-classes.ts';
-
-/** A function may replace the global with a polyfill. */
-const { URL } = globalThis;
 
 /** https://fetch.spec.whatwg.org/#forbidden-method */
 const FORBIDDEN_METHODS = new Set(['CONNECT', 'TRACE', 'TRACK']);
@@ -79,7 +78,8 @@ export class CallerRequest {
       init.body = this.body.stream();
       init.duplex = 'half';
     }
-    const request = new (nodeClasses().Request)(this.url, init);
+    const { Request } = nodeClasses();
+    const request = withNodeGlobals(() => new Request(this.url, init));
     if (isOpen) this.#response.once('close', keep(request));
     return request;
   }

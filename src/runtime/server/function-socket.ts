@@ -3,6 +3,8 @@
  * over one of the package `ws`.
  */
 import type { WebSocket } from 'ws';
+import { DOMException, Event, EventTarget } from '../node-globals.ts';
+import { undici } from '../undici.ts';
 
 type BinaryType = 'blob' | 'arraybuffer';
 type Data = string | ArrayBuffer | NodeJS.ArrayBufferView | Blob;
@@ -61,6 +63,7 @@ export class FunctionSocket extends EventTarget {
   attach(socket: WebSocket): void {
     this.#socket = socket;
     this.binaryType = this.#binaryType;
+    const { MessageEvent } = undici();
     socket.on('message', (data, isBinary) => {
       this.dispatchEvent(
         new MessageEvent('message', { data: isBinary ? data : (data as Buffer).toString() }),

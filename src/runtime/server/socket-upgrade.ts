@@ -6,6 +6,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { limits } from '../../lib/limits.ts';
 import { bindEvents, holdCall } from '../current-call.ts';
+import { setImmediate } from '../node-globals.ts';
+import { webClasses } from '../web-classes.ts';
 import { FunctionSocket } from './function-socket.ts';
 
 const GOING_AWAY = 1001;
@@ -56,7 +58,7 @@ export class SocketUpgrade {
         throw new TypeError(`the caller does not offer the protocol ${protocol}`);
       this.#protocol = protocol;
     }
-    const response = new Response(null);
+    const response = new (webClasses().Response)(null);
     // Its constructor refuses the status.
     Object.defineProperty(response, 'status', { value: 101 });
     this.#given = {

@@ -17,7 +17,7 @@ import type { Clock } from '../../ports/system.ts';
 import { eachLine, eachLineOfShim } from '../../runtime/lines.ts';
 import { decodeFromTemplate } from '../../runtime/protocol-clones.ts';
 import type { Forked, Loaded, Reopened, ToTemplate } from '../../runtime/protocol-clones.ts';
-import { CHANNEL, type StartModule } from '../../runtime/protocol.ts';
+import { CHANNEL, invalidMessage, type StartModule } from '../../runtime/protocol.ts';
 import type { Hints, Place, Places } from '../process/place.ts';
 import { StartTimer } from '../process/start/start-timer.ts';
 import { send } from '../process/inspection/proc.ts';
@@ -168,6 +168,8 @@ export class Template {
     else if (message?.kind === 'forked') this.#forks.shift()?.(message);
     else if (message?.kind === 'failed') this.end(message.message);
     else if (message?.kind === 'exited') this.end('its template has exited');
+    // The shell around the template sends an empty line before its message.
+    else if (message === undefined && line !== '' && this.pid === 0) this.end(invalidMessage(line));
   }
 
   /** A template that does not read is ended by the timeout of its forks. */

@@ -239,6 +239,12 @@ describe('a module that cannot serve', () => {
     ['has no handler', `export const fetch = () => 'x';`, /exports no handler/, /exports no handler/],
     ['is no JavaScript', `export default {`, /SyntaxError/, /SyntaxError/],
     ['imports what is not there', `import './absent.mjs';`, /absent\.mjs/, /ERR_MODULE_NOT_FOUND/],
+    [
+      'makes its runtime send an invalid message',
+      `(await import('node:fs')).writeSync(3, 'noise'); export default () => 'x';`,
+      /^the runtime sent an invalid message: "noise.*ready/,
+      /^/,
+    ],
     ['ends its process', `console.error('giving up'); process.exit(4);`, /exit 4/, /giving up/],
   ])(
     'because it %s, fails its start with its own error and has one exit',

@@ -6,6 +6,7 @@ import { examineHost } from '../../../src/sandbox/jail/checks/host.ts';
 import { behindEntry } from '../../../src/sandbox/tls-listener/behind-entry.ts';
 import type { Entry } from '../../../src/sandbox/tls-listener/entry.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
+import { replacing, WITHOUT_GLOBALS } from '../../fixtures/polyfills.ts';
 import { GATED_HANDLER } from '../../fixtures/starts-and-stops.ts';
 import {
   CLONE,
@@ -68,6 +69,12 @@ describe.runIf(canIsolate)('clones', () => {
       expect(started.notCloned).toBeUndefined();
       expect(await bodyOf(started)).toBe('3');
     }
+  });
+
+  test('of a handler that replaces Node’s globals serve', async () => {
+    const clone = await bench.start({ 'main.mjs': replacing() + WITHOUT_GLOBALS }, CLONE);
+    expect(clone.notCloned).toBeUndefined();
+    expect(await bodyOf(clone)).toBe('größe');
   });
 
   test('report the files that they write, also with TLS, and log them when they are discarded', async () => {
@@ -181,8 +188,12 @@ describe.runIf(canIsolate)('clones', () => {
       `await once(new Worker('setInterval(() => {}, 1000)', { eval: true }), 'online');`,
       /^it has started a thread/,
     ],
+    [
+      `if (v8.startupSnapshot.isBuildingSnapshot()) fs.writeSync(3, 'noise');`,
+      /^the runtime sent an invalid message/,
+    ],
   ])('are replaced by a boot after: %s', async (code, reason) => {
-    const imports = `import { once } from 'node:events'; import { createServer } from 'node:net'; import { Worker } from 'node:worker_threads';`;
+    const imports = `import fs from 'node:fs'; import v8 from 'node:v8'; import { once } from 'node:events'; import { createServer } from 'node:net'; import { Worker } from 'node:worker_threads';`;
     const booted = await bench.start(
       { 'main.mjs': `${imports}${code} export default () => 'booted';` },
       CLONE,

@@ -12,6 +12,7 @@ import {
   pythonResults,
   recorded,
 } from '../../fixtures/originals/probes.ts';
+import { replacing } from '../../fixtures/polyfills.ts';
 import { hasPython } from '../../integration/drivers/harness.ts';
 import { running } from './running.ts';
 import { project } from './served.ts';
@@ -56,6 +57,16 @@ it.each(['globals', 'wrappedCallback', 'passesContext', 'neverCallsBack'])(
     expect(await invoke({})).toBe(expectedInNode(recorded('node-22'), recorded('node-24'))[probe]);
   },
 );
+
+it('a handler in Node may replace Node’s globals', async () => {
+  const code = `${replacing()}
+    export const handler = (event, context, done) => { if (event.body) done(null, event.body + event.rawQueryString); };`;
+  const { call } = await running(await packageFunction(project({ 'index.mjs': code })));
+  expect(
+    (await call('/?b=c', { method: 'POST', headers: { 'content-type': 'text/plain' }, body: 'a' })).text,
+  ).toBe('ab=c');
+  expect((await call('/')).text).toBe('null');
+});
 
 it.skipIf(!hasPython())('a handler in Python has the same results as under AWS’s client', async () => {
   const invoke = await probed('lambda_function.py', 'lambda_function.lambda_handler', 'python');
