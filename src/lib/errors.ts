@@ -78,9 +78,9 @@ export type ErrorCode =
    */
   | 'outcome-unknown'
   /**
-   * The new revision failed its trial start, so nothing was changed. `fields.log` has the function's own
-   * error and stack trace.
-   * @retry Safe.
+   * The new revision failed its trial start. `fields.log` has the function's own error and stack trace. A
+   * release command that has run before is not undone.
+   * @retry Safe, but a new deployment runs its release command again.
    * @remedy Fix the error in the log; `baton dev` runs the function locally. For a slow start, raise the
    *   function’s `startTimeoutMs`.
    */

@@ -24,6 +24,7 @@ import {
   type VolumeMount,
 } from '../../core/model/functions/volume.ts';
 import { BatonError } from '../../lib/errors.ts';
+import { NOTHING_CHANGED } from './after-release.ts';
 
 /** A revision that would gain callers, and the volumes that they would lose. */
 interface Departure {
@@ -78,7 +79,7 @@ function refusal(name: string, { revision, mounts }: Departure, hint: string): B
   return new BatonError(
     'conflict',
     `${name}: revision ${revision.number} lacks the data of volume ${volumes}, so its callers would see none of it, and their writes would be lost`,
-    { fields: { volumes }, hint: `nothing was changed; ${hint}` },
+    { fields: { volumes }, hint: `${NOTHING_CHANGED}; ${hint}` },
   );
 }
 

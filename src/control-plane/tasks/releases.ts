@@ -101,6 +101,11 @@ export class Releases {
     return this.#replica.driver().state.indexOf(idFor(releaseId, 'release'));
   }
 
+  /** Whether the deployment's release command has begun. One that was cancelled before has not. */
+  hasBegun({ requestId, releaseId = requestId }: Deployment): boolean {
+    return this.#replica.driver().state.outcomeOf(idFor(releaseId, 'release'))?.kind === 'claimed';
+  }
+
   /** Keeps the release command from beginning, and returns its sandbox if it has already begun. */
   async cancel(name: FunctionName, releaseId: RequestId, by: ApiToken): Promise<SandboxId | undefined> {
     const claimTask = { name, requestId: idFor(releaseId, 'release') };
