@@ -66,7 +66,8 @@ export async function deployImage(operator: Shell): Promise<void> {
 export async function leave(host: Shell, flags = '', hasSettings = false): Promise<void> {
   await host(`baton host leave ${flags}`);
   if (hasSettings) await host('rm /etc/baton/settings.yaml && rmdir /etc/baton');
-  const left = await host(`ls -d /etc/baton /var/lib/baton /opt/baton 2>/dev/null || true
+  const left =
+    await host(`ls -d /etc/baton /var/lib/baton /opt/baton /etc/needrestart/conf.d/baton.conf 2>/dev/null || true
     find /etc/systemd/system /sys/fs/cgroup -name 'baton-*'; getent passwd baton || true; nft list tables; grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding || true
     ip -o link | grep -v 'lo:\\|eth0' || true`);
   assert.equal(left, '');

@@ -19,6 +19,8 @@ export interface HostPaths {
   /** A link to the release in use. */
   readonly current: string;
   readonly units: string;
+  /** Exempts the units from needrestart. */
+  readonly needrestart: string;
   /** The `baton` on everybody's PATH; undefined with `--dir`. */
   readonly command: string | undefined;
   /** The units' compiled code; undefined with `--dir`. */
@@ -31,6 +33,7 @@ export function systemPaths(root = '/'): HostPaths {
     ...pathsOf(join(root, 'etc/baton'), join(root, 'var/lib/baton'), join(root, 'opt/baton')),
     dir: undefined,
     units: join(root, 'etc/systemd/system'),
+    needrestart: join(root, 'etc/needrestart/conf.d/baton.conf'),
     command: join(root, 'usr/local/bin/baton'),
     cache: join(root, 'var/cache/baton'),
   };
@@ -43,6 +46,7 @@ export function hostPaths(given: string | undefined): HostPaths {
     ...pathsOf(join(dir, 'etc'), join(dir, 'state'), join(dir, 'opt')),
     dir,
     units: join(dir, 'units'),
+    needrestart: join(dir, 'needrestart/conf.d/baton.conf'),
     command: undefined,
     cache: undefined,
   };
@@ -52,7 +56,7 @@ function pathsOf(
   config: string,
   state: string,
   installation: string,
-): Omit<HostPaths, 'dir' | 'units' | 'command' | 'cache'> {
+): Omit<HostPaths, 'dir' | 'units' | 'needrestart' | 'command' | 'cache'> {
   return { config, state, installation, agent: join(state, 'host'), current: join(installation, 'current') };
 }
 

@@ -1,4 +1,5 @@
 /** The steps of `baton host` that change the system, on a fake machine. */
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -183,6 +184,24 @@ describe('with systemd', () => {
     expect(machine.ran).toEqual(['systemctl daemon-reload']);
   });
 
+  it('needrestart skips each unit, and no other', async ({ skip }) => {
+    const { machine, paths } = withUsers(true);
+    await new Systemd(machine, paths, { ...RECORD, dataPlanes: 2 }).install();
+    const others = ['baton-backup.service', 'cron.service'];
+    // needrestart evaluates the file as Perl, and the first matching pattern decides.
+    const script = `my %nrconf = (override_rc => { qr(^dbus) => 0 });
+      eval do { local (@ARGV, $/) = shift; <> }; die $@ if $@;
+      my $rules = $nrconf{override_rc};
+      print join ' ', grep { my $unit = $_; my ($re) = grep { $unit =~ $_ } keys %$rules; !$re || $rules->{$re} } @ARGV`;
+    const units = [...readdirSync(paths.units), 'dbus.service', ...others];
+    const { error, stdout } = spawnSync('perl', ['-e', script, paths.needrestart, ...units], {
+      encoding: 'utf8',
+    });
+    skip(error !== undefined, 'this machine has no perl');
+    expect(units).toContain('baton-data-plane-2.service');
+    expect(stdout.split(' ')).toEqual(others);
+  });
+
   it('leave stops the agent first and NATS last, and removes all that was made', async () => {
     const at = withUsers(false);
     await install(at);
@@ -193,6 +212,7 @@ describe('with systemd', () => {
     ).toEqual(['host', 'data-plane', 'worker', 'control-plane', 'nats']);
     expect(at.machine.ran).toContain('userdel baton');
     expect(filesLeft()).toEqual([]);
+    expect(existsSync(join(root, 'etc/needrestart'))).toBe(false);
   });
 
   it('leave keeps a user, a command and files that were not made by baton host', async () => {

@@ -12,6 +12,7 @@ import type { HostRecord } from '../record.ts';
 import type { Service, Services } from './services.ts';
 
 const HEADER = '# Written by baton host, which replaces it. Use systemctl edit for changes.\n';
+const NEEDRESTART_HEADER = '# Written by baton host, which replaces it.\n';
 const WITHOUT_JAILS = 'baton-worker.service.d/without-jails.conf';
 /** systemd's own (systemd.exec(5)). */
 const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -49,6 +50,8 @@ export class Systemd implements Services {
       mkdirSync(dirname(path), { recursive: true });
       writeIfChanged(path, HEADER + text, 0o644);
     }
+    // Also without needrestart, which may be installed later.
+    writeIfChanged(this.#paths.needrestart, NEEDRESTART_HEADER + templateOf('needrestart.conf'), 0o644);
     for (const service of DATA_PLANES.slice(dataPlanes)) {
       if (!this.#isOurs(unitName(service))) continue;
       await this.stop(service);
@@ -77,12 +80,15 @@ export class Systemd implements Services {
   }
 
   async uninstall(): Promise<void> {
-    const { units } = this.#paths;
+    const { units, needrestart } = this.#paths;
     const services = (['host', ...STOP_ORDER] as const).filter((service) => this.#isOurs(unitName(service)));
     for (const service of services) await this.stop(service);
     const names = services.map(unitName);
     for (const name of [...names, WITHOUT_JAILS]) if (this.#isOurs(name)) remove(join(units, name));
     removeIfEmpty(dirname(join(units, WITHOUT_JAILS)));
+    if (textOf(needrestart)?.startsWith(NEEDRESTART_HEADER) === true) remove(needrestart);
+    removeIfEmpty(dirname(needrestart));
+    removeIfEmpty(dirname(dirname(needrestart)));
     await this.#systemctl('daemon-reload');
     // It fails for units that have not failed, which systemd has already forgotten.
     if (names.length > 0) await attempt(this.#machine, ['systemctl', 'reset-failed', ...names]);
