@@ -22,7 +22,7 @@ const PORT = /(?<=(?:127\.0\.0\.1|localhost):)\d+/g;
 const REPLICA_ROW = /^r\d (leader|follower) \d+ \d+ [0-9a-f]{12} /;
 
 /**
- * Masks ports, pids, times, the token, sandbox ids, and the outcome of elections: each replica's role, term
+ * Masks ports, pids, times, sandbox ids, and the outcome of elections: each replica's role, term
  * and log position.
  */
 function masked(output: string): readonly string[] {
@@ -31,7 +31,6 @@ function masked(output: string): readonly string[] {
       .replaceAll(/(?<=\S) +/g, ' ')
       .trimEnd()
       .replaceAll(PORT, 'PORT')
-      .replace(/#token=\S+$/, '#token=TOKEN')
       .replace(/^(\w+ (?:nats-server|control plane|data plane|worker)) \d+/, '$1 PID')
       .replace(/^\d{4}-[\d-]+T[\d:.]+Z hello-[\d-]+ /, 'TIME SANDBOX ')
       .replace(/^(\d+) (?:\d+[smh])+ /, '$1 AGE ')
@@ -65,7 +64,9 @@ async function run(line: string): Promise<string> {
 
 async function check(line: string, shown: string): Promise<void> {
   const output = await run(line);
-  expect(masked(output), `$ ${line}\n${output}`).toEqual(masked(shown));
+  // The page shows a terminal, and a pipe does not get the token.
+  const piped = shown.replace(/#token=\S+/, '');
+  expect(masked(output), `$ ${line}\n${output}`).toEqual(masked(piped));
   const actual = output.match(PORT) ?? [];
   for (const [i, port] of (shown.match(PORT) ?? []).entries())
     if (!ports.has(port)) ports.set(port, actual[i] ?? '');

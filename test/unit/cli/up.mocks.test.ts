@@ -7,6 +7,7 @@ import * as local from '../../../src/hosting/local/local-cluster.ts';
 import { processOf, startDetached, stopProcess } from '../../../src/hosting/processes.ts';
 import { makeTopology, topologyDefaults, writeTopology } from '../../../src/hosting/local/topology.ts';
 import { run } from '../../../src/cli/program.ts';
+import { loadLocalCluster } from '../../../src/config/cluster.ts';
 import { BatonError } from '../../../src/lib/errors.ts';
 import { supervisorDirectory } from '../../../src/hosting/local/supervisor.ts';
 
@@ -51,6 +52,25 @@ async function upAs(self: readonly string[], ...flags: string[]): Promise<void> 
     ...flags,
   ]);
 }
+
+const SCREEN = { columns: 100, rows: 24, hasColor: false };
+
+it.each([
+  ['at a terminal', SCREEN, [], true],
+  ['with --json', undefined, ['--json'], true],
+  ['in a pipe', undefined, [], false],
+  ['in a pipe with -o wide', undefined, ['-o', 'wide'], false],
+  ['in a pipe with -o yaml', undefined, ['-o', 'yaml'], false],
+])('prints the token only to a terminal or as JSON: %s', async (_where, screen, flags, hasToken) => {
+  vi.mocked(local.up).mockResolvedValue(serving);
+  const print = (text: unknown): void => void (said += String(text));
+  const terminal = { out: print, err: print, ask: undefined, screen };
+  const argv = ['up', '--detach', '--dir', folder, ...flags];
+  await run({ terminal, version: '0', self: [], addProcessCommands: () => undefined }, argv);
+  expect(said).toContain('/dashboard/');
+  expect(said.includes(loadLocalCluster(folder).tokens.api ?? '')).toBe(hasToken);
+  expect(said.includes(`baton dashboard --dir ${folder}`)).toBe(!hasToken);
+});
 
 it('has one supervisor, however often it is asked for', async () => {
   vi.mocked(local.up).mockResolvedValue(serving);

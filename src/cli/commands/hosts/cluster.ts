@@ -28,7 +28,7 @@ import { addStatusCommand } from '../inspect/status.ts';
 const UP_HELP = `
 A local cluster consists of real processes on loopback. A process that exits stays down until the next baton up, unless you pass --supervise. If port 8080 is taken, the first data plane moves to another. On a busy machine, the command waits for up to five minutes.
 
-The cluster's directory has cluster.json with the addresses and credentials, and a folder with the configuration, log and state of each process. You can add a queue.yaml with the settings of the queue, leader.maxBacklog and the sources of triggers. The API needs the token in cluster.json, which only you can read. Commands find it there, and the dashboard's address contains it.
+The cluster's directory has cluster.json with the addresses and credentials, and a folder with the configuration, log and state of each process. You can add a queue.yaml with the settings of the queue, leader.maxBacklog and the sources of triggers. The API needs the token in cluster.json, which only you can read. Commands find it there. The dashboard's address contains it only at a terminal, or with --json.
 
 With one NATS server, the queue syncs the disk four times for each call, one after another. If a sync takes 2 ms, it completes about 90 calls a second, and with three servers about 960.
 
@@ -237,13 +237,19 @@ async function runUp(context: Context, flags: UpFlags, self: readonly string[]):
       context.progress(
         'every user of this machine can use this cluster’s API until it restarts: baton down, then baton up',
       );
+    // Other output often ends in a log, as in CI.
+    const shown = context.terminal.screen !== undefined || context.format === 'json' ? token : undefined;
     // With TLS a browser would need a client certificate.
     const dashboard =
-      view.certs === undefined ? dashboardUrl(view.replicas[0]?.http ?? '', token) : undefined;
+      view.certs === undefined ? dashboardUrl(view.replicas[0]?.http ?? '', shown) : undefined;
     context.value(
       { ...view, dashboard },
       () => `${renderView(view)}\ndashboard: ${dashboard ?? 'run baton dashboard'}\n`,
     );
+    if (dashboard !== undefined && shown !== token)
+      context.progress(
+        `the token is printed only to a terminal; to open the dashboard, run baton dashboard --dir ${shellWord(directory)}`,
+      );
     if (view.certs !== undefined && context.format === 'table')
       context.progress(
         `clients must trust the cluster's CA certificate: curl --cacert ${shellWord(view.certs)}/ca.crt`,
