@@ -27,7 +27,9 @@ import {
 import { BatonError } from '../lib/errors.ts';
 import { syncDirectory, writeAtomically } from '../os/atomic-file.ts';
 import { isOfSystem } from '../os/program-places.ts';
+import { textOf } from './host/files.ts';
 import { stateDirectory, type HostPaths } from './host/paths.ts';
+import { whileEditing } from './lock.ts';
 
 const HOME_FILE = 'volumes.home';
 
@@ -85,13 +87,19 @@ export function ownVolumes(directory: string): string[] {
  * `volumes.home` records the old one. A cluster of release 0.8 has none, so there the old place must be
  * another cluster, or be gone.
  */
-export function relocateVolumes(directory: string): void {
+export async function relocateVolumes(directory: string): Promise<void> {
   const site = localSite(directory, []);
   if (!existsSync(site.file)) return;
   const home = realPathOf(site.home);
   const record = join(directory, HOME_FILE);
-  const recorded = existsSync(record) ? readFileSync(record, 'utf8') : undefined;
-  if (recorded === home) return;
+  if (textOf(record) === home) return;
+  await whileEditing(site.file, () => {
+    save(site, relocated(site, textOf(record), home));
+    writeAtomically(record, home, { mode: 0o644 });
+  });
+}
+
+function relocated(site: VolumeSite, recorded: string | undefined, home: string): VolumeSettings {
   const wasHome = (parent: string): boolean =>
     recorded === undefined
       ? basename(parent) === basename(site.home) &&
@@ -101,8 +109,7 @@ export function relocateVolumes(directory: string): void {
     const path = wasHome(dirname(volume.path)) ? join(home, basename(volume.path)) : volume.path;
     return [name, recorded !== undefined || existsSync(path) ? { ...volume, path } : volume] as const;
   });
-  save(site, Object.fromEntries(volumes));
-  writeAtomically(record, home, { mode: 0o644 });
+  return Object.fromEntries(volumes);
 }
 
 /** Also of a path whose end does not exist yet. */
@@ -179,6 +186,15 @@ export function addVolume(
   name: string,
   directory: string | undefined,
   allowed: readonly string[],
+): Promise<AddedVolume> {
+  return whileEditing(site.file, () => add(site, name, directory, allowed));
+}
+
+function add(
+  site: VolumeSite,
+  name: string,
+  directory: string | undefined,
+  allowed: readonly string[],
 ): AddedVolume {
   const volumes = loadVolumesFile(site.file);
   const before = find(volumes, name);
@@ -198,7 +214,11 @@ export function addVolume(
   return { ...volume, isNew: found === undefined, previous: isSame ? undefined : before?.path, hasFiles };
 }
 
-export function removeVolume(site: VolumeSite, name: string): VolumeSetting {
+export function removeVolume(site: VolumeSite, name: string): Promise<VolumeSetting> {
+  return whileEditing(site.file, () => remove(site, name));
+}
+
+function remove(site: VolumeSite, name: string): VolumeSetting {
   const volumes = loadVolumesFile(site.file);
   const volume = find(volumes, name);
   if (volume === undefined)

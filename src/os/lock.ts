@@ -2,12 +2,14 @@
  * A lock between processes: a file that only one of them can create. The file of a holder that has ended is
  * taken over. The last release reads these files too, so each user of the lock keeps its own format.
  */
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { systemClock } from './clock.ts';
 import type { BatonError } from '../lib/errors.ts';
 import { until } from '../lib/waiting.ts';
 
 const POLL_MS = 20;
+/** A takeover takes microseconds, so an older one belongs to a process that was killed. */
+const STALE_TAKEOVER_MS = 5_000;
 
 export interface Lock {
   readonly path: string;
@@ -37,20 +39,29 @@ export function tryLock({ path, text, mode, refusal, staleMs }: Lock): 'taken' |
     const found = readFileSync(path, 'utf8');
     const refused = refusal?.(found);
     if (refused !== undefined) return refused;
-    // The clock may have been set back.
-    if (Math.abs(Date.now() - statSync(path).mtimeMs) >= staleMs) removeStale(path, found);
+    if (hasAge(path, staleMs)) removeStale(path, found, staleMs);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
   return 'again';
 }
 
-/** Removes only the file that was checked: another process may have taken the lock since. */
-function removeStale(path: string, stale: string): void {
-  const aside = `${path}.${process.pid}`;
-  renameSync(path, aside);
-  if (readFileSync(aside, 'utf8') === stale) rmSync(aside);
-  else renameSync(aside, path);
+/** The clock may have been set back. */
+const hasAge = (path: string, ageMs: number): boolean =>
+  Math.abs(Date.now() - statSync(path).mtimeMs) >= ageMs;
+
+/**
+ * All waiting processes find a stale file at once. They check it again one at a time, because a slow one would
+ * otherwise remove the file of the next holder.
+ */
+function removeStale(path: string, stale: string, staleMs: number): void {
+  const takeover = { path: `${path}.takeover`, text: '', mode: 0o644, staleMs: STALE_TAKEOVER_MS };
+  if (tryLock(takeover) !== 'taken') return;
+  try {
+    if (readFileSync(path, 'utf8') === stale && hasAge(path, staleMs)) rmSync(path);
+  } finally {
+    rmSync(takeover.path, { force: true });
+  }
 }
 
 /**

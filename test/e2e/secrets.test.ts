@@ -327,7 +327,11 @@ it('the status names each replica whose key file is missing, until it is back', 
     (await cluster.status()).problems
       .flatMap(({ message }) => /replica (\w+) .* lacks key/.exec(message)?.[1] ?? [])
       .sort();
-  await cluster.json('secret', 'rotate-key');
+  // Parallel rotations wait for each other, so each has a key of its own.
+  const rotated = await Promise.all(
+    [1, 2, 3].map(() => cluster.json<{ key: string }>('secret', 'rotate-key')),
+  );
+  expect(new Set(rotated.map(({ key }) => key)).size).toBe(3);
   renameSync(path, `${path}.away`);
   try {
     await expect.poll(keyless, { timeout: 20_000 }).toEqual(cluster.view.replicas.map(({ id }) => id));

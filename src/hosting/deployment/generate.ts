@@ -8,6 +8,7 @@ import { ORIGIN_HINT, originOf } from '../../config/origin.ts';
 import { ISOLATIONS, type Isolation } from '../../config/worker.ts';
 import { BatonError } from '../../lib/errors.ts';
 import { isLabel } from '../../lib/ids.ts';
+import { editLockOf, whileEditing } from '../lock.ts';
 import { addClient, makeCertificates, renewCertificates, type Layout } from './certificates.ts';
 import { composeFiles, siteFiles } from './files.ts';
 import { hostsFiles, hostsSite } from './hosts.ts';
@@ -126,18 +127,22 @@ function siteOf(layout: keyof typeof FILES, hosts: readonly string[], flags: Sit
   return hostsSite(cluster, hosts, Number(replicas), tls);
 }
 
+/** One lock covers all files of a directory, because most commands write several. */
+const LOCK_NAME = 'generate';
+
 /** @throws BatonError `already-exists`: fresh secrets would lock a running cluster out of its own bus */
 async function create(directory: string, fill: () => Promise<void>): Promise<string[]> {
-  if (existsSync(directory)) {
+  // Of several commands at once, only one creates the directory itself.
+  mkdirSync(dirname(directory), { recursive: true, mode: 0o700 });
+  if (existsSync(directory) || mkdirSync(directory, { recursive: true, mode: 0o700 }) === undefined) {
     throw new BatonError('already-exists', `${directory} already exists`, {
       fields: { path: '--out' },
       hint: 'it holds a cluster’s secrets; remove it only when you remove that cluster',
     });
   }
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
   try {
     writeFileSync(join(directory, '.gitignore'), '*\n');
-    await fill();
+    await whileEditing(join(directory, LOCK_NAME), fill);
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });
     throw error;
@@ -173,6 +178,16 @@ async function writeInto(
   }
 }
 
+/** Changes a generated directory, after other commands that change it. */
+function editIn(out: string, edit: (directory: string) => Promise<string[]> | string[]): Promise<Generated> {
+  return writeInto(out, async (directory) => {
+    // The edit reports a missing directory, which the lock would create.
+    if (!existsSync(directory)) return edit(directory);
+    const files = await whileEditing(join(directory, LOCK_NAME), () => edit(directory));
+    return files.filter((name) => name !== editLockOf(LOCK_NAME));
+  });
+}
+
 /**
  * It says whether the credentials are new: in the wrong working directory, a command that should change a
  * cluster creates another.
@@ -180,11 +195,11 @@ async function writeInto(
 async function generateKubernetes(out: string, options: KubernetesOptions): Promise<Generated> {
   demandIsolation('kubernetes', out, options.isolation);
   const isNew = !isGenerated(out);
-  const generated = await writeInto(out, (directory) =>
-    isNew
-      ? create(directory, () => createDirectory(directory, options.cluster ?? randomName(), options))
-      : updateDirectory(directory, options),
-  );
+  const generated = isNew
+    ? await writeInto(out, (directory) =>
+        create(directory, () => createDirectory(directory, options.cluster ?? randomName(), options)),
+      )
+    : await editIn(out, (directory) => updateDirectory(directory, options));
   const outcome = isNew
     ? 'these are the credentials of a new cluster; to change a running one, set --out to its directory instead'
     : 'updated, with the same credentials';
@@ -212,16 +227,16 @@ export async function generateSite(
 }
 
 export function generateRenewal(out = '.'): Promise<Generated> {
-  return writeInto(out, renewCertificates);
+  return editIn(out, renewCertificates);
 }
 
 export function generateClient(name: string, out = '.'): Promise<Generated> {
   if (!isLabel(name)) throw wrong('NAME', LABEL_HINT);
-  return writeInto(out, (directory) => addClient(directory, name));
+  return editIn(out, (directory) => addClient(directory, name));
 }
 
 export function generateKey(isRotation: boolean, out = '.'): Promise<Generated> {
-  return writeInto(out, (directory) => writeKeys(directory, isRotation));
+  return editIn(out, (directory) => writeKeys(directory, isRotation));
 }
 
 export const generatedText = ({ directory, files, notes = [] }: Generated): string =>

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { editLockOf } from '../lock.ts';
 import { batonProgram } from '../package-root.ts';
 import { namesIn, remove, removeIfEmpty, textOf } from './files.ts';
 import { run, steady, type Surroundings } from './machine.ts';
@@ -33,6 +34,7 @@ export async function erase(interruptible: Surroundings): Promise<string[]> {
   if (existsSync(worker))
     await run(at.machine, [process.execPath, batonProgram(), 'sweep', worker, ...flags]);
   for (const path of filesOfHost(paths)) remove(path);
+  remove(editLockOf(hostSite(paths).file));
   if (paths.cache !== undefined) remove(paths.cache);
   if (textOf(settingsFile(paths)) === SETTINGS_TEMPLATE) remove(settingsFile(paths));
   if (record.hasMadeUser === true) await removeAccount(at);

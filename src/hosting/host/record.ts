@@ -160,5 +160,5 @@ export async function withHostLock<T>(paths: HostPaths, work: () => Promise<T>):
     new BatonError('conflict', `process ${pid} is changing this host`, {
       hint: 'wait for that baton host command to finish',
     });
-  return withLock(commandLock(paths.agent, refusal), work);
+  return withLock(commandLock(join(paths.agent, LOCK_FILE), refusal), work);
 }

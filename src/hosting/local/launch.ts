@@ -10,6 +10,7 @@ import { clientIdentity } from './certificates.ts';
 import { loadHostAccess } from './host-access.ts';
 import { membersOf, prepareMember, type Member } from './members.ts';
 import { isPortFree } from '../../os/ports.ts';
+import { relocateVolumes } from '../volumes.ts';
 import { assignPublicPorts } from './public-ports.ts';
 import { logTail, processOf, startDetached, stopProcess } from '../processes.ts';
 import { acceptsConnections, missingToServe, reportedWorkers } from './readiness.ts';
@@ -49,8 +50,10 @@ export async function startMembers(
 ): Promise<void> {
   const members = all.filter((member) => processOf(member.directory) === undefined);
   for (const member of members) await demandFreePorts(member, cluster);
-  for (const { kind, id, directory } of members)
+  for (const { kind, id, directory } of members) {
     if (kind === 'data-plane') await assignPublicPorts(dirname(directory), cluster, id);
+    if (kind === 'worker') await relocateVolumes(dirname(directory));
+  }
   const start = (member: Member): void => {
     // A supervisor may have started it meanwhile.
     if (processOf(member.directory) !== undefined) return;

@@ -176,6 +176,11 @@ describe('baton login', () => {
     );
   });
 
+  it('keeps both contexts of parallel logins to clusters with the same name', async () => {
+    await Promise.all([await serve(), await serve()].map((replica) => login(replica)));
+    expect(saved().contexts.map(({ name }) => name)).toEqual(['test', 'test-2']);
+  });
+
   it.each([
     ['A.example', 'a.example:7100'],
     ['a.example:7', 'a.example:7'],

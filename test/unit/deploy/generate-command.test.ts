@@ -76,3 +76,12 @@ it.each([
   });
   expect(existsSync(out)).toBe(false);
 });
+
+it('parallel commands on one directory all take effect', async () => {
+  const out = join(root, 'parallel');
+  await makeFiles(['hosts', 'a', 'b', 'c', '--out', out]);
+  const names = ['ann', 'bob', 'eve'];
+  await Promise.all(names.map((name) => makeFiles(['client', name, '--out', out])));
+  const { files } = await makeFiles(['renew', '--out', out]);
+  expect(files).toEqual(expect.arrayContaining(names.map((name) => `clients/${name}`)));
+});

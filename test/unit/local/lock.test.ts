@@ -1,9 +1,11 @@
-/** One command at a time starts processes of a cluster. */
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+/** One command at a time starts processes of a cluster, or edits a file. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { whileLocked } from '../../../src/hosting/lock.ts';
+import { whileEditing, whileLocked } from '../../../src/hosting/lock.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -39,4 +41,29 @@ it.each([
   await Promise.all(Array.from({ length: 5 }, one));
   expect(refused).toBe(4);
   expect(readdirSync(folder)).toEqual([]);
+});
+
+it('edits run one at a time, after a command that was killed during its own', async () => {
+  const edited = join(folder, 'volumes.json');
+  const module = new URL('../../../src/hosting/lock.ts', import.meta.url).href;
+  const script = `(await import('${module}')).whileEditing(process.argv[1], () => process.kill(process.pid, 'SIGKILL'))`;
+  spawnSync(process.execPath, ['--input-type=module', '-e', script, edited]);
+  expect(readdirSync(folder)).toEqual(['volumes.json.lock']);
+  let count = 0;
+  const edit = async (): Promise<void> => {
+    const read = count;
+    await setImmediate();
+    count = read + 1;
+  };
+  await Promise.all(Array.from({ length: 12 }, () => whileEditing(edited, edit)));
+  expect([count, readdirSync(folder)]).toEqual([12, []]);
+});
+
+it('a stale lock is left to the process that is taking it over, unless that was killed', async () => {
+  for (const path of [file(), `${file()}.takeover`]) writeFileSync(path, '');
+  utimesSync(file(), 0, 0);
+  const taking = whileLocked(folder, async () => 'done');
+  expect(existsSync(file())).toBe(true);
+  utimesSync(`${file()}.takeover`, 0, 0);
+  expect([await taking, readdirSync(folder)]).toEqual(['done', []]);
 });

@@ -12,6 +12,7 @@ import {
   type Secret,
 } from '../../../api/client/client.ts';
 import { addKey } from '../../../config/key-file.ts';
+import { whileEditing } from '../../../hosting/lock.ts';
 import { BatonError } from '../../../lib/errors.ts';
 import { functionName } from '../../../lib/ids.ts';
 import type { Context } from '../../context.ts';
@@ -229,8 +230,12 @@ async function rotateKey(context: Context, skipUnreachable: boolean): Promise<vo
     // This call comes first, so that the file is left alone if the token may not rotate, or the cluster is
     // down.
     await client.call('getSecretsKey', {});
-    if (file !== undefined) addKey(file);
-    return client.mutate('rotateSecretsKey', { skipUnreachable: skipUnreachable || file !== undefined });
+    if (file === undefined) return client.mutate('rotateSecretsKey', { skipUnreachable });
+    // The lock covers the rotation too, which would otherwise use the key of a parallel command.
+    return whileEditing(file, () => {
+      addKey(file);
+      return client.mutate('rotateSecretsKey', { skipUnreachable: true });
+    });
   });
   if (reply.unchanged)
     throw new BatonError('conflict', `key ${reply.key} is the first in the key file, and is in use already`, {

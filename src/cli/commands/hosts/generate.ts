@@ -9,6 +9,7 @@ import type { UserCommand } from '../../user-command.ts';
 const HELP = `
 The files hold the secrets of a cluster, so they are never replaced by new ones.
 Only baton generate kubernetes can be repeated: it changes what its flags name.
+Commands that change one directory wait for each other.
 
 Examples:
   baton generate compose --isolation jail --workers 4

@@ -88,11 +88,11 @@ export function addVolumeCommands(program: UserCommand): void {
     .runs(remove);
 }
 
-function siteOf(context: Context): VolumeSite {
+async function siteOf(context: Context): Promise<VolumeSite> {
   const paths = hostPaths(givenDirectory(context.flags));
   const target = selectTarget(context.flags);
   if (target.kind === 'local' && hasCluster(context.directory)) {
-    relocateVolumes(context.directory);
+    await relocateVolumes(context.directory);
     return localSite(context.directory, openCluster(context.directory).workers);
   }
   // A worker host has no context of its own, so its operator may have logged in.
@@ -139,7 +139,7 @@ async function add(
       flags.for === undefined ? 'missing' : 'neither a function’s name nor a prefix',
       'name the function that may mount the volume, or a prefix such as shop-',
     );
-  const { previous, hasFiles, ...added } = addVolume(siteOf(context), name, directory, allowed);
+  const { previous, hasFiles, ...added } = await addVolume(await siteOf(context), name, directory, allowed);
   let own: Volume | undefined;
   await isReported(context, (volumes) => {
     own = volumes.find(
@@ -184,7 +184,7 @@ async function nextStep(context: Context, volume: Volume | undefined, isNew: boo
 }
 
 async function remove(context: Context, name: string): Promise<void> {
-  const { path, id } = removeVolume(siteOf(context), name);
+  const { path, id } = await removeVolume(await siteOf(context), name);
   const users = new Set<string>();
   await isReported(context, (volumes) => {
     const own = volumes.filter((one) => one.name === name && one.path === path && one.id === id);
