@@ -110,11 +110,12 @@ export function check<T>(schema: z.ZodType<T>, document: unknown, source: string
   const result = schema.safeParse(document, { reportInput: true, error: boundMessage });
   if (result.success) return freeze(result.data);
   const issues = result.error.issues;
-  const problems = issues.map((issue) =>
-    describe(issue, issue.code === 'unrecognized_keys' ? keysAt(schema, issue.path) : []),
-  );
-  const first = problems[0] ?? { path: '(document)', message: 'invalid', hint: undefined };
-  const more = problems.length > 1 ? ` (and ${problems.length - 1} more)` : '';
+  const [issue] = issues;
+  const first =
+    issue === undefined
+      ? { path: '(document)', message: 'invalid', hint: undefined }
+      : describe(issue, issue.code === 'unrecognized_keys' ? keysAt(schema, issue.path) : []);
+  const more = issues.length > 1 ? ` (and ${issues.length - 1} more)` : '';
   throw new BatonError('invalid-argument', `${source}: ${first.path}: ${first.message}${more}`, {
     fields: { path: first.path, source },
     ...(first.hint === undefined ? {} : { hint: first.hint }),

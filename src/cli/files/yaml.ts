@@ -28,7 +28,6 @@ const FOREIGN_LINES: readonly (readonly [line: RegExp, what: string, hint: strin
 ];
 
 const HINTS: Readonly<Record<string, string>> = {
-  DUPLICATE_KEY: 'remove one of them',
   TAB_AS_INDENT: 'indent with spaces',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation, and put a value with ": " in quotes',
   MULTILINE_IMPLICIT_KEY: 'check the indentation, and that each key ends with ": "',
@@ -44,7 +43,8 @@ const HINTS: Readonly<Record<string, string>> = {
  */
 export function yamlDocuments(text: string, source: string): readonly YamlDocument[] {
   const lines = new LineCounter();
-  const options = { lineCounter: lines, merge: true, logLevel: 'error' } as const;
+  // The library's own check for duplicate keys takes quadratic time.
+  const options = { lineCounter: lines, merge: true, uniqueKeys: false, logLevel: 'error' } as const;
   return parseAllDocuments(text, options).flatMap((parsed, i) => {
     const where = `${source}, document ${i + 1}`;
     const refusal = (offset: number, what: string, hint: string): BatonError =>
@@ -58,8 +58,10 @@ export function yamlDocuments(text: string, source: string): readonly YamlDocume
       const foreign = FOREIGN_LINES.find(([line]) => line.test(text));
       if (foreign !== undefined) throw refusal(text.search(foreign[0]), foreign[1], foreign[2]);
     }
-    if (problem !== undefined)
-      throw invalid(`${source}, ${explained(problem, text)}`, source, HINTS[problem.code]);
+    if (problem !== undefined) throw invalid(`${source}, ${explained(problem)}`, source, HINTS[problem.code]);
+    const twice = repeatedKey(parsed);
+    if (twice !== undefined)
+      throw refusal(twice.range?.[0] ?? 0, `${String(twice.value)} is defined twice`, 'remove one of them');
     const tag = parsed.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
     if (tag !== undefined)
       throw refusal(tag.pos[0], `${text.slice(...tag.pos)} is an unknown tag`, 'put the text in quotes');
@@ -82,12 +84,28 @@ function keepText(parsed: Document, refusal: (scalar: Scalar, misplaced: Misplac
   });
 }
 
-function explained({ code, message, linePos, pos }: YAMLParseError, text: string): string {
+/** Returns a key that its map already has. The value of each merge key (`<<`) is a symbol of its own. */
+function repeatedKey(parsed: Document): Scalar | undefined {
+  let repeated: Scalar | undefined;
+  visit(parsed, {
+    Map(_key, { items }) {
+      const seen = new Set<unknown>();
+      repeated = items
+        .map(({ key }) => key)
+        .filter(isScalar)
+        .find(({ value }) => {
+          if (seen.has(value)) return true;
+          seen.add(value);
+          return false;
+        });
+      return repeated === undefined ? undefined : visit.BREAK;
+    },
+  });
+  return repeated;
+}
+
+function explained({ message, linePos }: YAMLParseError): string {
   const line = linePos === undefined ? '' : `line ${linePos[0].line}: `;
-  if (code === 'DUPLICATE_KEY') {
-    const [key = ''] = /^[^:\s]*/.exec(text.slice(pos[0])) ?? [];
-    return `${line}${key} is defined twice`;
-  }
   const [first = ''] = message.split(/ at line \d+|\n/);
   return `${line}not valid YAML: ${first}`;
 }

@@ -123,6 +123,7 @@ functions:
       'name: a\npath: @home\n',
       'line 2: not valid YAML: Plain value cannot start with reserved character @ — put the text in quotes',
     ],
+    ['name: a\nenv: { A: 1,\n  "A": 2 }\n', 'line 3: A is defined twice — remove one of them'],
     ['name: a\nname: b\n', 'line 2: name is defined twice — remove one of them'],
     [
       'name: a\npath: x: y\n',

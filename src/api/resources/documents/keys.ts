@@ -87,9 +87,12 @@ const lettersOf = (key: string): string => key.toLowerCase().replaceAll(/[^a-z0-
 
 /** Returns the closest key, if at most a third of its letters, or a single one, is different. */
 function similar(letters: string, known: readonly string[]): string | undefined {
+  const allowed = (key: string): number => Math.max(1, Math.floor(key.length / 3));
   const [best] = known
+    // The distance is at least the difference of the lengths, so a long text is compared with no key.
+    .filter((key) => letters.length - key.length <= allowed(key))
     .map((key) => ({ key, distance: distanceBetween(letters, lettersOf(key)) }))
-    .filter(({ key, distance }) => distance <= Math.max(1, Math.floor(key.length / 3)))
+    .filter(({ key, distance }) => distance <= allowed(key))
     .toSorted((a, b) => a.distance - b.distance);
   return best?.key;
 }

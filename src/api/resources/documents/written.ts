@@ -79,7 +79,7 @@ function canonicalMap(written: Entries, keys: Readonly<Record<string, KeySchema>
       else if (Object.hasOwn(keys, outer)) put(outer, { [inner]: quantityOf(value, inner, path) }, path);
       else
         throw invalidField(
-          path,
+          `${where}${key.slice(0, 80)}`,
           'no such key',
           keyHint(key, Object.keys(keys)) ??
             'docs/reference/function-keys.md lists the keys, their ranges and defaults',
@@ -140,7 +140,11 @@ function processesOf(value: unknown, process: KeySchema['additionalProperties'],
       throw invalidField(`${where}grace`, 'given twice, in two forms', 'remove one of them');
     const other = Object.keys(rest).find((key) => !Object.hasOwn(keys, key));
     if (other !== undefined)
-      throw invalidField(`${where}${other}`, 'no such key', 'a process has command, count and grace');
+      throw invalidField(
+        `${where}${other.slice(0, 80)}`,
+        'no such key',
+        'a process has command, count and grace',
+      );
     return [
       name,
       {

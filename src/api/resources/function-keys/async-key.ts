@@ -68,6 +68,8 @@ function normalized(written: unknown, context: z.RefinementCtx): unknown {
       const known = Object.keys(shape).map((name) => name.replace(/Ms$/, ''));
       const hint = ELSEWHERE.has(key) ? `write ${ELSEWHERE.get(key)}` : keyHint(key, known);
       refuse(key, `no such key; ${hint ?? `use ${known.join(', ')}`}`);
+      // Only the first problem is reported, so no further key gets a suggestion.
+      break;
     } else if (key === 'external') {
       if (truthOf(value) !== true) keys[key] = truthOf(value);
     } else if (key.startsWith('on')) keys[key] = typeof value === 'number' ? text : value;

@@ -30,6 +30,7 @@ export const EMPTY: Draft = { document: {}, sources: new Map() };
  * Applies the changes of one source. A key that they name gets that source even if its value stays the same.
  */
 export function withChanges(draft: Draft, source: Source, changes: readonly Change[] = []): Draft {
+  if (changes.length === 0) return draft;
   const next = rewritten(draft, source, changedSettings(draft.document, changes));
   const named = new Set(changes.map(pathOf));
   return relabeled(next, (path, before) => (named.has(path) || named.has(keyOf(path)) ? source : before));
@@ -52,7 +53,8 @@ export function withKeys(draft: Draft, source: Source, keys: Document = {}): Dra
 export function rewritten(draft: Draft, source: Source, document: Document): Draft {
   const before = leavesOf(draft.document);
   const sources = [...leavesOf(document)].map(([path, value]) => {
-    const isSame = JSON.stringify(value) === JSON.stringify(before.get(path));
+    const earlier = before.get(path);
+    const isSame = value === earlier || JSON.stringify(value) === JSON.stringify(earlier);
     return [path, (isSame && draft.sources.get(path)) || source] as const;
   });
   return { document, sources: new Map(sources) };
