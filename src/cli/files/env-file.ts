@@ -17,6 +17,8 @@ export interface Assignment {
   readonly value: string;
   /** It is in single quotes, in which no tool expands `$`. */
   readonly isLiteral: boolean;
+  /** Names its file in errors. */
+  readonly source: string;
 }
 
 /** As {@link parseAssignments}. The last assignment of a name counts. */
@@ -41,7 +43,7 @@ export function parseAssignments(text: string, source: string): readonly Assignm
       const problem = quoted === null ? problemOf(value) : undefined;
       if (problem !== undefined)
         throw invalid(text, at, source, `the value of ${name} has ${problem}`, `write ${name}="VALUE"`);
-      assignments.push({ name, value, isLiteral: quoted?.[2] !== undefined });
+      assignments.push({ name, value, isLiteral: quoted?.[2] !== undefined, source });
       if (quoted !== null) length = beginning.length + quoted[0].length;
     } else if (!/^\s*(#|$)/.test(line)) {
       // The line is not shown: it may hold a secret.

@@ -105,6 +105,7 @@ it('a deployment in which nothing would run is refused, unless a count of 0 asks
 
 it('a preview needs counts only if it runs processes', async () => {
   const preview = (hasProcesses: boolean): PreviewLayer => ({
+    changes: [],
     name: 'shop--pr',
     secrets: [],
     hasProcesses,

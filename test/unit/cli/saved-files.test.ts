@@ -163,7 +163,8 @@ describe('a file of variables', () => {
 describe('a secret', () => {
   const read = async (saved: Buffer | string, asFile = false): Promise<Buffer> => {
     writeFileSync(file, saved);
-    const [secret] = await readSecrets('KEY', { fromFile: file, asFile }, []);
+    const owner = { name: 'shop', variables: () => Promise.resolve([]) };
+    const [secret] = await readSecrets('KEY', { fromFile: file, asFile }, [], owner);
     return Buffer.from(secret?.value ?? []);
   };
 

@@ -262,3 +262,76 @@ describe('a project file’s value that is only a placeholder', () => {
     await baton('deploy gate --env KEY-');
   });
 });
+
+describe('a reference inside a value of a file of variables', () => {
+  const REFUSAL = 'vars: URL refers to another variable, which baton does not expand';
+
+  it.each([
+    ['the same file', 'deploy shop.mjs --env-file vars', '', 'DB=a'],
+    ['another file', 'deploy shop.mjs --env-file vars --env-file more', '', ''],
+    ['a flag', 'deploy shop.mjs --env-file vars --env DB=a --plan', '', ''],
+    ['a line that a flag removes', 'deploy shop.mjs --env-file vars --env DB-', '', 'DB=a'],
+    ['the key env', 'apply -f baton.yaml', 'envFile: vars\nenv: { DB: a }', ''],
+    ['the key secrets', 'deploy', 'envFile: vars\nsecrets: [DB]', ''],
+    ['production’s envFile', 'deploy --preview pr --env-file vars', 'envFile: more', ''],
+    ['the key env, in a secret', 'deploy --preview pr --env-file vars', 'secrets: [URL]\nenv: { DB: a }', ''],
+    ['the same file, in a secret', 'deploy --preview pr --env-file vars', 'secrets: [URL, DB]', 'DB=a'],
+  ])('is refused if the name is from %s', async (_source, line, keys, lines) => {
+    folder.write({ 'baton.yaml': SHOP + keys, vars: `URL=pg://$DB/shop\n${lines}`, more: 'DB=a' });
+    const err = await refused(line);
+    expect(err).toContain(REFUSAL);
+    expect(err).not.toContain('pg://');
+  });
+
+  it('is refused if the name is a secret or a variable of the deployed function', async () => {
+    await baton('deploy shop.mjs --env DB=a');
+    giveSecret('shop', 'PASSWORD');
+    for (const name of ['DB', 'PASSWORD']) {
+      folder.write({ vars: `URL=pg://\${${name}}/shop` });
+      expect(await refused('deploy shop.mjs --env-file vars')).toContain(REFUSAL);
+      expect(await refused('secret set shop --from-env-file vars')).toContain(REFUSAL);
+    }
+  });
+
+  it('is refused if the name is in a Worker’s vars', async () => {
+    folder.write({
+      'gate/wrangler.toml': 'name = "gate"\nmain = "main.js"\n[vars]\nDB = "a"',
+      'gate/main.js': 'export default { fetch: () => new Response("") };',
+      vars: 'URL=pg://${DB}/shop',
+    });
+    expect(await refused('deploy gate --env-file vars')).toContain(REFUSAL);
+  });
+
+  it('is the literal text in single quotes, without a warning, and a rollback returns to it', async () => {
+    folder.write({ 'baton.yaml': SHOP, vars: "DB=a\nURL='pg://${DB}'" });
+    expect((await baton('deploy --env-file vars')).err).not.toContain('not expanded');
+    await baton('deploy');
+    await baton('rollback shop');
+    expect(variablesOf('shop')).toEqual({ DB: 'a', URL: 'pg://${DB}' });
+  });
+
+  it('names another way for a text that has a single quote', async () => {
+    folder.write({ 'baton.yaml': `${SHOP}envFile: vars`, vars: 'DB=a\nURL="it\'s:$DB"' });
+    expect(await refused('deploy')).toContain('literal text, pass --env URL=TEXT');
+    await baton("deploy --env URL=it's:$DB");
+    expect(await refused('apply -f baton.yaml')).toContain('literal text, set URL under env');
+    folder.write({ 'baton.yaml': `${SHOP}envFile: vars\nenv:\n  URL: it's:$DB` });
+    await baton('apply -f baton.yaml');
+    expect(variablesOf('shop')).toEqual({ DB: 'a', URL: "it's:$DB" });
+  });
+
+  it('passes if the function does not get the value', async () => {
+    folder.write({
+      'baton.yaml': `functions:
+        - { path: shop.mjs, envFile: vars, secrets: [] }
+        - { name: api, path: shop.mjs, secrets: [URL] }`,
+      vars: 'DB=a\nURL=pg://${DB}',
+    });
+    await baton('deploy --name shop');
+    await baton('deploy --name shop --preview pr --env-file vars');
+    expect([variablesOf('shop'), variablesOf('shop--pr')]).toEqual([
+      { DB: 'a' },
+      { DB: 'a', BATON_PREVIEW: 'pr' },
+    ]);
+  });
+});

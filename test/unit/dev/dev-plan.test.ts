@@ -31,6 +31,23 @@ describe('variables', () => {
     ]);
   });
 
+  it.each([
+    ['envFile: .env', false],
+    ['envFile: .env\nsecrets: [URL]', false],
+    ['', true],
+  ])('are refused with a reference, unless they are overridden: %j', async (keys, hasFlag) => {
+    const files = { 'baton.yaml': `name: job\n${keys}`, '.env': 'DB=local\nURL=pg://$DB/job' };
+    const flags = hasFlag ? { envFile: [folder.at('.env')] } : {};
+    await expect(planOf(files, flags)).rejects.toThrow('.env: URL refers to another variable');
+    await planOf(files, { ...flags, env: ['URL=own'] });
+    await planOf({ '.env': "DB=local\nURL='pg://$DB/job'" }, flags);
+  });
+
+  it('get a warning for a reference in a .env that nothing names, which a framework may expand', async () => {
+    const { notes } = await planOf({ 'baton.yaml': 'name: job', '.env': 'DB=local\nURL=pg://${DB}/job' });
+    expect(notes).toContainEqual(expect.stringContaining('env.URL: ${DB} is not expanded'));
+  });
+
   it('come from that file if a flag names it', async () => {
     const { functions, notes } = await planOf(PRODUCTION, { envFile: [folder.at('.env.production')] });
     expect(functions).toMatchObject([{ secrets: { URL: 'live' }, document: { env: { MODE: 'live' } } }]);

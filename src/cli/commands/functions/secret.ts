@@ -21,9 +21,10 @@ import { renderTable, type Column } from '../../terminal/output.ts';
 import { readSecrets, type ValueFlags } from '../../arguments/secret-input.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { keysText, tellNotices, warnOfDiscardedRows, warnSilent } from './answers.ts';
+import { currentFunction } from './current.ts';
 
 const VALUE_HELP = `
-A variable is UTF-8 text without NUL. The command drops a byte order mark, and the line end of a value that has only one line. For an empty value, pass --from-file /dev/null. PORT, HOME and names that begin with BATON_ are reserved.
+A variable is UTF-8 text without NUL. The command drops a byte order mark, and the line end of a value that has only one line. For an empty value, pass --from-file /dev/null. A placeholder such as \${NAME} is refused, and so are null, undefined, None and *** as a single value. To store such a text, write KEY='TEXT' in a file for --from-env-file. PORT, HOME and names that begin with BATON_ are reserved.
 
 With --as-file, a value may have any bytes. The file is read-only and in memory: /run/secrets/KEY in a jail, and otherwise below /dev/shm.
 `;
@@ -154,7 +155,10 @@ async function set(
   const { stage = false, trial } = flags;
   const { rows } = await context.withClient((client) => client.call('listSecrets', { name }));
   // A key's live row comes before its staged one.
-  const secrets = await readSecrets(key, flags, stage ? rows.toReversed() : rows);
+  const secrets = await readSecrets(key, flags, stage ? rows.toReversed() : rows, {
+    name,
+    variables: () => context.withClient((client) => variableNames(client, name)),
+  });
   demandSecretSizes(secrets);
   const reply = await change(context, name, (client) =>
     client.mutate('setSecrets', { name, secrets, stage, trial, begunAt: context.begunAt }),
@@ -163,6 +167,12 @@ async function set(
     (row) => `${name}: ${row.key}, version ${row.version}${row.asFile ? ', as a file' : ''}\n`,
   );
   context.value(reply, () => `${lines.join('')}  ${effectOf(reply, stage)}\n`);
+}
+
+/** Returns the names of a function's variables, and of the secrets that it lists. */
+async function variableNames(client: ApiClient, name: string): Promise<readonly string[]> {
+  const { env = {}, secrets = [] } = (await currentFunction(client, name))?.spec ?? {};
+  return [...Object.keys(env), ...secrets];
 }
 
 async function remove(

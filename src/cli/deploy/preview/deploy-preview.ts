@@ -150,6 +150,7 @@ export async function describePreview(
           ...listed.filter((key) => values.has(key)),
           ...(await inheritedKeys(client, original, flags.inheritSecret)),
         ],
+        changes: overrides.changes,
         hasProcesses: flags.withProcesses === true,
         production,
         moveHosts: (keys) => withMovedHosts(keys, hosts, literal).document,
@@ -257,8 +258,8 @@ async function describe(
   const shared = given.changes.map((change) =>
     change.key === 'env' ? { ...change, isShared: true as const } : change,
   );
-  const changes = shared.filter(({ key, inner = '' }) => key !== 'env' || !values.has(inner));
-  const overrides = { ...given, changes };
+  const isSetting = ({ key, inner = '' }: Change): boolean => key !== 'env' || !values.has(inner);
+  const overrides = { ...given, changes: shared.filter(isSetting) };
   const functions =
     target?.kind === 'project'
       ? await projectFunctions(target.file, overrides, 'names')
@@ -268,7 +269,7 @@ async function describe(
   return {
     functions: functions.map((one) => ({
       ...withLayers(withSettingFiles(one, [...envFile, ...ofProduction]), {
-        flags: shared.filter((change) => changes.includes(change) || isPlainIn(one, change)),
+        flags: shared.filter((change) => isSetting(change) || isPlainIn(one, change)),
       }),
       otherEnvFiles,
     })),

@@ -61,9 +61,9 @@ async function gapOf(client: ApiClient, { layers, withheld }: Layered): Promise<
   assert(layers.preview !== undefined, 'the function was described for a preview');
   const { name, secrets } = layers.preview;
   const { names = [], missingFiles = [] } = withheld ?? {};
-  const open = names.filter(
-    (variable) => !layers.flags?.some(({ key, inner = variable }) => key === 'env' && inner === variable),
-  );
+  const given = new Set(layers.flags?.filter(({ key }) => key === 'env').map(({ inner }) => inner));
+  // A change without an inner key resets all variables.
+  const open = given.has(undefined) ? [] : names.filter((variable) => !given.has(variable));
   const stored = open.length === 0 ? [] : await keysAtDeployment(client, name);
   return { name, unset: open.filter((key) => !secrets.includes(key) && !stored.includes(key)), missingFiles };
 }

@@ -31,12 +31,10 @@ export interface FromEnvFiles {
    * `values` were read, so not for a preview or under `baton dev`.
    */
   readonly envFiles?: readonly string[];
-  /**
-   * All variables in those files, including those that the document omits because they are listed as secrets.
-   */
-  readonly fileVariables?: Readonly<Record<string, string>>;
-  /** The variables that the function gets from those files, and that are in single quotes there. */
-  readonly literalVariables?: readonly string[];
+  /** The names of all variables in those files, including those that are listed as secrets. */
+  readonly fileVariables?: readonly string[];
+  /** The lines of those files whose values are in the document. */
+  readonly fileLines?: readonly Assignment[];
   /** The variables that a preview does not get. The field is set only for a preview. */
   readonly withheld?: Withheld;
 }
@@ -72,14 +70,15 @@ export function withEnvFiles<One extends { readonly document: Document; readonly
   );
   if (reading === 'names') {
     const missingFiles = envFiles.filter((file) => !isFile(file)).map(shown);
-    return { ...described, document, envFiles, withheld: { names: namesOf(taken), missingFiles } };
+    const withheld = { names: namesOf(taken), missingFiles };
+    return { ...described, document, envFiles, fileVariables: namesOf(all), withheld };
   }
   return {
     ...described,
     document: { ...document, env: { ...valuesOf(taken), ...own } },
     envFiles,
-    fileVariables: valuesOf(all),
-    literalVariables: namesOf(taken.filter(({ isLiteral }) => isLiteral)),
+    fileVariables: namesOf(all),
+    fileLines: taken,
   };
 }
 
