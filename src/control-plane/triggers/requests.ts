@@ -5,6 +5,7 @@
  */
 import {
   SINCE_HEADER,
+  TICK_HEADER,
   type Schedule,
   type StreamTrigger,
   type Trigger,
@@ -36,7 +37,7 @@ function requestOf({ path = '/', since }: Trigger, own: OwnCall['headers'], body
 export function tickRequest(schedule: Schedule, kind: 'schedule' | 'manual', tickMs: number): CallRequest {
   const headers = [
     ['x-baton-trigger', kind],
-    ['x-baton-tick', new Date(tickMs).toISOString()],
+    [TICK_HEADER, new Date(tickMs).toISOString()],
     ...('cron' in schedule ? [['x-baton-cron', printable(schedule.cron)] as const] : []),
   ] as const;
   return requestOf(schedule, headers, NO_BODY);

@@ -11,7 +11,9 @@
 import type { DataPlaneId, FunctionName } from '../../lib/ids.ts';
 import { limits } from '../../lib/limits.ts';
 import { shortened } from '../../lib/text.ts';
-import type { AsyncPolicy, CallHead, CallId, CallState } from '../model/call.ts';
+import { asyncPolicy } from '../model/call.ts';
+import type { AsyncPolicy, AsyncSettings, CallHead, CallId, CallRequest, CallState } from '../model/call.ts';
+import { TICK_HEADER } from '../model/functions/trigger.ts';
 
 /**
  * A back-off is lengthened by up to this share, so that calls that failed together do not return together.
@@ -21,6 +23,7 @@ const JITTER = 0.25;
 const CAPACITY_PAUSE_MS = 1_000;
 const MAX_POSTPONED_MS = 60_000;
 const ERROR_CHARS = 300;
+const NOT_REPEATED = "a schedule's call is not repeated after a timeout, unless async.attempts is set";
 const LEAST_STORED_MS = 600_000;
 /**
  * These statuses ask for the request to be sent elsewhere, and count as failures. 303 refers to the result of
@@ -47,11 +50,28 @@ export type AttemptOutcome =
       readonly retryAfterMs?: number | undefined;
       readonly location?: string | undefined;
       readonly isTruncated: boolean;
+      /** The data plane has ended the attempt at the function's timeout. A function's own 504 lacks this. */
+      readonly isTimeout?: boolean;
     }
   /** No sandbox saw the request. */
   | { readonly kind: 'no-capacity' }
   /** The data plane that ran the attempt is stopping. */
   | { readonly kind: 'interrupted' };
+
+/** A function's policy, as it applies to one call. */
+export interface CallPolicy extends AsyncPolicy {
+  /** Whether an attempt that times out is the last one. */
+  readonly endsAtTimeout?: boolean;
+}
+
+/**
+ * Returns the policy for a call. A scheduled job that has outgrown its timeout would repeat the work that is
+ * done, and time out again. So that ends its call, unless the function states a number of attempts.
+ */
+export function policyOfCall(settings: AsyncSettings | undefined, { headers }: CallRequest): CallPolicy {
+  const isScheduled = headers.some(([name]) => name === TICK_HEADER);
+  return { ...asyncPolicy(settings), endsAtTimeout: isScheduled && settings?.attempts === undefined };
+}
 
 export function submitted(
   { id, name, dueMs, bytes, fingerprint = '', depth = 0, acceptor }: NewCall,
@@ -124,7 +144,7 @@ export function withAttempt(
 export function afterAttempt(
   head: CallHead,
   outcome: AttemptOutcome,
-  policy: AsyncPolicy,
+  policy: CallPolicy,
   time: { readonly nowMs: number; readonly fraction: number },
 ): CallHead {
   const { nowMs, fraction } = time;
@@ -149,6 +169,8 @@ export function afterAttempt(
   );
   const dueMs = nowMs + Math.ceil(Math.max(backoffMs, retryAfterMs));
   const failed = { ...head, status, isTruncated, failures, error };
+  if (outcome.isTimeout === true && policy.endsAtTimeout === true)
+    return ended({ ...failed, error: `${error}; ${NOT_REPEATED}` }, 'failed', policy, nowMs);
   const isRetryable = status === 408 || status === 429 || status >= 500;
   if (!isRetryable || failures >= policy.attempts) return ended(failed, 'failed', policy, nowMs);
   if (isTooOld(head, policy, dueMs))

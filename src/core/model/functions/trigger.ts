@@ -19,6 +19,12 @@ interface TriggerBase {
 /** The header that carries `since` in the stored request of a trigger's call. Functions do not receive it. */
 export const SINCE_HEADER = 'x-baton-since';
 
+/**
+ * The header with the due time of a schedule's call. Only the leader can set it: baton removes its own
+ * headers from callers' requests and from the messages of streams.
+ */
+export const TICK_HEADER = 'x-baton-tick';
+
 export interface SchedulePolicy {
   /** By default, a tick is skipped while the call of the previous one has not ended. */
   readonly overlap?: 'allow';
