@@ -122,8 +122,13 @@ export function fromGrpc(error: ServiceError): BatonError {
   return new BatonError('disconnected', 'the replica cannot be reached', { cause: new Error(error.details) });
 }
 
-export function unknownFunction(name: string): BatonError {
+/**
+ * @param kept the settings that the name keeps from a deleted function. The fields have only their names and
+ * the value of `access`, because the others may not fit an error
+ */
+export function unknownFunction(name: string, kept?: { readonly access?: string }): BatonError {
   return new BatonError('not-found', `no function ${name}`, {
+    fields: kept?.access ? { keptAccess: kept.access, keptSettings: Object.keys(kept).join(',') } : {},
     hint: 'run baton get functions to list the functions',
   });
 }

@@ -19,7 +19,10 @@ import { LAMBDA_BODY_BYTES } from './formats.ts';
 export const limits = {
   // # Functions and deployments
 
-  /** Functions per cluster (not tried on real hosts). @exceeded `no-capacity`. */
+  /**
+   * Functions per cluster (not tried on real hosts), and as many deleted names that keep their access.
+   * @exceeded `no-capacity`. The oldest deleted name is dropped.
+   */
   functions: 100_000,
   /**
    * Tags per function.

@@ -81,6 +81,8 @@ describe.skipIf(!Minio.isAvailable || !hasPebble)('the restore drill', { timeout
     // More than one part of an upload, and one range of a download.
     const large = artifactKeysOf([await client.upload(randomBytes(10_000_000), '')]);
     await client.putFunction({ name: 'large', ...large, entry, initial: 0 }, ANY);
+    await client.putFunction({ name: 'gone', artifact, entry, initial: 0, ...functions.inner }, ANY);
+    await client.deleteFunction('gone');
     client.close();
   }
 

@@ -104,3 +104,18 @@ it('names the keys that a deployment changes, with the values of access and call
     expect((await details()).slice(-2)).toEqual(['[access public → key]', '[access public, maxBody]']);
   });
 });
+
+it('lists the access that a deployment keeps from a deleted function', async () => {
+  const cluster = new CallCluster(2);
+  await cluster.run(async () => {
+    await cluster.deploy('vault', { access: 'key' });
+    await cluster.delete('vault');
+    expect(await cluster.deploy('vault')).toMatchObject({ keptSettings: ['access'] });
+    const { rows } = await cluster.api('listAudit', ALL);
+    const kept = expect.stringContaining('access key') as unknown;
+    expect(rows.filter(({ action }) => action === 'deploy').map(({ detail }) => detail)).toEqual([
+      kept,
+      kept,
+    ]);
+  });
+});

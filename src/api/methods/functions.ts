@@ -87,8 +87,9 @@ export const getFunction: Call<'getFunction'> = {
   async handle(request, context) {
     const { backend, by } = context;
     const name = reachedName(by, request.name);
-    const record = (await backend.read()).get(name);
-    if (record === undefined) throw unknownFunction(name);
+    const state = await backend.read();
+    const record = state.get(name);
+    if (record === undefined) throw unknownFunction(name, state.tables.deletedNames.get(name)?.settings);
     const leader = backend.leading();
     const scaleOf: ScaleOf = (revision) => leader.scale(revision);
     const main = record.routes[0] && leader.scale(record.routes[0].revision);

@@ -8,7 +8,6 @@ import type { PutFunctionReply } from '../../api/client/client.ts';
 import type { Context } from '../context.ts';
 import { untakenVariables } from './project/dotenv.ts';
 import { canaryText } from '../summary/figures.ts';
-import type { Described } from './project/functions-file.ts';
 import { hostUrl, inPrintedOrder } from '../connection/host-url.ts';
 import { redeploy, allowedHostWarnings, missingHostWarnings } from '../warnings/host-warnings.ts';
 import { summaryLine } from '../progress/progress.ts';
@@ -122,13 +121,14 @@ function withEnded(answer: Answer, canary: Answer['canary']): Answer {
 function tell(
   context: Context,
   reply: PutFunctionReply,
-  { document }: Described,
+  described: Deployed['described'],
   { trial, canary }: PutFlags,
 ): void {
+  const { document } = described;
   const { name, revision, traffic, laggards } = reply;
   if (!trial) context.progress(`${name}: registered without a trial start`);
   tellTrial(context, reply);
-  noteKeptSettings(context, reply);
+  noteKeptSettings(context, reply, described);
   tellWarnings(context, reply);
   warnLaggards(context, name, laggards);
   if (canary !== undefined && reply.canary === undefined)

@@ -87,7 +87,8 @@ export class Audit implements AuditBackend {
     const isRaced = [...this.#expected.values()].some(
       (other) => other !== own && other.isProposed && other.change.object === command.name,
     );
-    return auditedKeys(this.#replica.driver().state.get(command.name), command, isRaced);
+    const { state } = this.#replica.driver();
+    return auditedKeys(state.get(command.name), state.tables.deletedNames.completed(command), isRaced);
   }
 
   /**

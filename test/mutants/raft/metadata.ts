@@ -8,6 +8,21 @@ const TABLE = 'src/core/metadata/request-table.ts';
 
 export const metadata: readonly Mutant[] = [
   {
+    id: 'deleted-name-before-version',
+    group: 'raft',
+    title: 'a deleted name keeps its access while replicas of the last release, which do not, may still run',
+    source: 'own',
+    edits: [
+      {
+        file: 'src/core/metadata/deleted-name-table.ts',
+        find: 'clusterVersion >= CAPABILITIES.deletedNames)',
+        replace: 'clusterVersion >= CAPABILITIES.deletedNames - 1)',
+      },
+    ],
+    checks: ['tests'],
+    tests: ['test/property/metadata/deleted-names.test.ts'],
+  },
+  {
     id: 'request-ids-not-asked',
     group: 'raft',
     title: 'a retry takes effect a second time',

@@ -1,13 +1,14 @@
 /** Every way to deploy merges the same layers: over gRPC, with the state machine behind it. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { run } from '../../../src/cli/program.ts';
+import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
 import { mainRevision, type FunctionRecord } from '../../../src/core/model/function.ts';
 import { unmeasuredMiB } from '../../../src/core/model/functions/memory.ts';
 import { isSet } from '../../../src/core/model/functions/set-keys.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { startCompletingReplica, type TestReplica } from '../api/replica.ts';
-import { put } from '../metadata/commands.ts';
+import { put, remove } from '../metadata/commands.ts';
 import { Folder } from './folder.ts';
 
 const SERVICE = `service: shop
@@ -56,6 +57,20 @@ function recordOf(name = 'shop'): FunctionRecord {
 
 const accessOf = (name?: string): string => recordOf(name).settings?.access ?? 'public';
 
+async function deleteClosed(flags: string): Promise<void> {
+  await baton(`deploy index.mjs --name shop ${flags}`);
+  replica.state.apply(replica.state.appliedIndex + 1, { ...remove('shop'), clusterVersion: CURRENT_VERSION });
+}
+
+it('a deleted name keeps its callers too, and the printed flag opens it', async () => {
+  await deleteClosed('--access internal --set callers=billing');
+  expect((await baton('deploy . --access internal --plan')).err).toMatch(/^shop: callers was omitted.*\n$/m);
+  const { err } = await baton('deploy .');
+  expect(recordOf().settings).toEqual({ access: 'internal', callers: ['billing'] });
+  await baton(`deploy . ${/to open the function, add (.*?),/.exec(err)?.[1]}`);
+  expect(recordOf().settings).toBeUndefined();
+});
+
 describe.each([
   ['deploy index.mjs --name shop', 'shop'],
   ['deploy baton.yaml', 'shop'],
@@ -70,6 +85,21 @@ describe.each([
       'its access is internal, because serverless.yml protects GET /a',
     );
     expect(accessOf(name)).toBe('internal');
+  });
+
+  it('keeps the access of a deleted function instead, and the plan shows that', async () => {
+    await deleteClosed('--access key');
+    const kept = `${name}: access was omitted, and stays in force, as before the deletion`;
+    if (line.startsWith('deploy')) {
+      const plan = await baton(`${line} --plan`);
+      expect(plan.err).toContain(kept.replace(name, 'shop'));
+      expect(plan.out).toContain('access=key (stored)');
+    }
+    const { err } = await baton(line);
+    expect(err).toContain(kept);
+    expect(err).toContain(`baton key create ${name} CALLER`);
+    expect(err).not.toContain('its access is internal');
+    expect(accessOf(name)).toBe('key');
   });
 
   it('keeps an existing function public, and prints a command that closes it', async () => {
@@ -187,5 +217,48 @@ describe('--plan', () => {
       concurrency: 'detected',
     });
     expect(await sourcesOf('deploy --preview pr')).toMatchObject({ max: 'baton.yaml', routes: 'preview' });
+  });
+});
+
+describe('a new function to whose name a volume is offered', () => {
+  const deploy = 'deploy index.mjs --name shop';
+  function offer(allowed: string): void {
+    const leading = replica.backend.leading();
+    const place = { id: '1', host: 'h', path: '/srv', fault: '', freeBytes: 1, workers: [], functions: [] };
+    const rows = ['db', 'media'].map((name) => ({ ...place, name, allowed: [allowed] }));
+    Object.assign(replica.backend, { leading: () => ({ ...leading, volumes: () => ({ rows, lacks: [] }) }) });
+  }
+  beforeEach(() => offer('shop'));
+
+  it.each([
+    [/add (--volume media:PATH);/, ['db:db', 'media:files']],
+    [/on purpose, add (.*)/, ['db:db']],
+  ])('is refused, also by a plan, until it follows the hint %s', async (hint, volumes) => {
+    const line = `${deploy} --volume db:db`;
+    const { code, err } = await attempt(line);
+    expect([code, replica.state.size]).toEqual([1, 0]);
+    expect(err).toContain('shop does not mount volume media,');
+    expect(await attempt(`${line} --plan`)).toMatchObject({ code: 1 });
+    await baton(`${line} ${hint.exec(err)?.[1]?.replace('PATH', 'files')}`);
+    expect(mainRevision(recordOf()).spec.sandbox.volumes).toEqual(volumes);
+    await baton(deploy);
+  });
+
+  it.each(['deploy', 'apply -f baton.yaml'])('stops baton %s before the first function', async (line) => {
+    const file = 'name: front\npath: index.mjs\n---\nname: shop\npath: index.mjs\n';
+    folder.write({ 'shop/baton.yaml': file });
+    const { code, err } = await attempt(line);
+    expect([code, replica.state.size]).toEqual([1, 0]);
+    folder.write({ 'shop/baton.yaml': `${file}${/on purpose, write (.*)/.exec(err)?.[1]}` });
+    await baton(line);
+  });
+
+  it('does not include a preview', async () => {
+    expect(await attempt(`${deploy} --preview pr`)).toMatchObject({ code: 0 });
+  });
+
+  it('does not include one that only has the offered prefix', async () => {
+    offer('shop*');
+    expect(await attempt(deploy)).toMatchObject({ code: 0 });
   });
 });

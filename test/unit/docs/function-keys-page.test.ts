@@ -63,7 +63,7 @@ const SECTIONS: Readonly<Record<string, string>> = {
   'Function settings': `
 These options belong to the function, not to a [revision](../functions/deploy.md). They take effect at once, whatever share of the traffic the deployment gets. Changing only them creates no revision and runs no trial, and a rollback leaves them as they are.
 
-As with other options, \`baton deploy PATH\` keeps a setting until \`--set KEY=VALUE\` or \`--set KEY-\` changes it, while a file or a \`PUT\` request resets those that it omits. The settings that decide who may call (${CALLER_SETTINGS.join(', ')}) stay until a deployment changes them. A deployment with \`traffic\` below 100 keeps all that it omits. Over gRPC they are the keys of \`FunctionDocument.settings\`; without that field all stay.
+As with other options, \`baton deploy PATH\` keeps a setting until \`--set KEY=VALUE\` or \`--set KEY-\` changes it, while a file or a \`PUT\` request resets those that it omits. The settings that decide who may call (${CALLER_SETTINGS.join(', ')}) stay until a deployment changes them, and the first three [outlast a deletion](../functions/access.md#a-deleted-function). A deployment with \`traffic\` below 100 keeps all that it omits. Over gRPC they are the keys of \`FunctionDocument.settings\`; without that field all stay.
 `,
   Traffic:
     'These options describe the deployment, and are not part of the [revision](../functions/deploy.md).',

@@ -10,6 +10,8 @@ import {
 import { BatonError, isBatonError } from '../../../lib/errors.ts';
 import { pick } from '../../../lib/objects.ts';
 import type { Context } from '../../context.ts';
+import { deletedNotices } from '../../deploy/layers/access.ts';
+import type { Layered } from '../../deploy/layers/described.ts';
 import { printable } from '../../terminal/terminal.ts';
 
 export { keysText };
@@ -50,7 +52,16 @@ export function tellNotices(context: Context, name: string, notices: readonly st
   for (const notice of notices) context.progress(printable(`${name}: ${notice}`));
 }
 
-export function noteKeptSettings(context: Context, { name, keptSettings }: PutFunctionReply): void {
+export function noteKeptSettings(context: Context, reply: PutFunctionReply, described: Layered): void {
+  const { name, keptSettings, generation } = reply;
+  // A new function can have kept settings only from a deleted one.
+  if (generation === 1 && !reply.unchanged) {
+    const lacksKeys = keptSettings.includes('access') && described.merged.access.mode === 'key';
+    return tellNotices(context, name, [
+      ...deletedNotices(keptSettings, described.imported === undefined),
+      ...(lacksKeys ? [`the earlier keys do not work; baton key create ${name} CALLER creates one`] : []),
+    ]);
+  }
   for (const key of keptSettings) {
     const initial = isSettingName(key) ? defaultOf(key) : undefined;
     const fix = initial === undefined ? '' : `; to remove it, write ${key}: ${JSON.stringify(initial)}`;

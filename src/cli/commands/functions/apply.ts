@@ -70,7 +70,7 @@ async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   for (const { reply, described: one } of deployed) {
     tellNotices(context, reply.name, allowedHostWarnings(one.packaged, reply));
     tellTrial(context, reply);
-    noteKeptSettings(context, reply);
+    noteKeptSettings(context, reply, one);
     tellWarnings(context, reply);
     warnLaggards(context, reply.name, reply.laggards);
   }

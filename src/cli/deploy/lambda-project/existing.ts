@@ -7,7 +7,7 @@
 import type { ApiClient, FunctionMessage } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';
 import { PROJECT_VARIABLE, projectFactsIn, type ProjectFacts } from '../../../lib/formats.ts';
-import { currentFunction } from '../../commands/functions/current.ts';
+import { currentFunction, readName, type Deleted } from '../../commands/functions/current.ts';
 import type { Context } from '../../context.ts';
 import { storedOf, type Stored } from '../layers/stored.ts';
 import { keysAtDeployment } from '../project/required-secrets.ts';
@@ -23,7 +23,11 @@ export interface Existing extends Stored {
 }
 
 /** Reads a deployed function by its name. The result is undefined for a new function. */
-export type LookUp = (name: string) => Promise<Existing | undefined>;
+export interface LookUp {
+  (name: string): Promise<Existing | undefined>;
+  /** Reads the deleted function whose access a new function of this name keeps. */
+  readonly deleted?: ((name: string) => Promise<Deleted | undefined>) | undefined;
+}
 
 /**
  * Returns a `LookUp` that asks the cluster. With `--plan`, an unreachable cluster counts as having no
@@ -33,23 +37,27 @@ export function lookUpIn(
   context: Context,
   flags: { readonly replica?: string; readonly plan?: boolean },
 ): LookUp {
-  const lookUp = async (client: ApiClient, name: string): Promise<Existing | undefined> => {
-    await client.readAhead([name]);
-    const current = await currentFunction(client, name);
-    const stored = storedOf(current);
-    if (stored === undefined) return undefined;
-    const secrets = await keysAtDeployment(client, name);
-    return { ...stored, facts: factsOf(current?.spec?.env), secrets, tags: current?.tags };
-  };
-  return (name) =>
-    context
-      .withClient((client) => lookUp(client, name), flags.replica)
-      .catch((error: unknown) => {
-        // Without a cluster, a mistake in the file is still reported first, and a plan is still shown.
-        const isAbsent = isBatonError(error, 'not-found') || isBatonError(error, 'forbidden');
-        if (isAbsent || (flags.plan === true && isBatonError(error, 'unavailable'))) return undefined;
-        throw error;
-      });
+  const reading =
+    <Found>(read: (client: ApiClient, name: string) => Promise<Found | undefined>) =>
+    (name: string): Promise<Found | undefined> =>
+      context
+        .withClient((client) => client.readAhead([name]).then(() => read(client, name)), flags.replica)
+        .catch((error: unknown) => {
+          // Without a cluster, a mistake in the file is still reported first, and a plan is still shown.
+          const isAbsent = isBatonError(error, 'not-found') || isBatonError(error, 'forbidden');
+          if (isAbsent || (flags.plan === true && isBatonError(error, 'unavailable'))) return undefined;
+          throw error;
+        });
+  const deleted = reading(async (client, name) => (await readName(client, name)).deleted);
+  return Object.assign(reading(existingOf), { deleted });
+}
+
+async function existingOf(client: ApiClient, name: string): Promise<Existing | undefined> {
+  const current = await currentFunction(client, name);
+  const stored = storedOf(current);
+  if (stored === undefined) return undefined;
+  const secrets = await keysAtDeployment(client, name);
+  return { ...stored, facts: factsOf(current?.spec?.env), secrets, tags: current?.tags };
 }
 
 /**

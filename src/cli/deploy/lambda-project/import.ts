@@ -124,7 +124,7 @@ async function describeProject(declared: LambdaProject, request: Request): Promi
   const isProtected = members.some(hasProtectedRoute);
   const projectAccess = {
     given: name === given ? flagValue(overrides, 'access') : undefined,
-    stored: (await lookUp?.(name))?.settings['access'],
+    stored: (await lookUp?.(name))?.settings['access'] ?? (await lookUp?.deleted?.(name))?.access,
   };
   const existing = await Promise.all(chosen.map(async (member) => lookUp?.(member.name)));
   const functions: Described[] = [];
@@ -142,6 +142,7 @@ async function describeProject(declared: LambdaProject, request: Request): Promi
       buildKeys: overrides.buildKeys,
       keptRoutes: kept.get(member.name),
       existing: existing[i],
+      deleted: await lookUp?.deleted?.(member.name),
       isLocal: lookUp === undefined,
     });
     functions.push(described);

@@ -40,6 +40,7 @@ import {
 interface Deployment extends Protection {
   readonly buildKeys: GivenBuildKeys | undefined;
   readonly keptRoutes: KeptRoutes | undefined;
+  readonly deleted: Layers['deleted'];
 }
 
 /** The keys that describe a function's code. A member does not inherit them from its stored function. */
@@ -68,6 +69,7 @@ export function describeMember(
   const layers: Layers = {
     defaults: handler === undefined ? { timeoutMs: GATEWAY_TIMEOUT_MS } : {},
     stored: existing,
+    deleted: deployment.deleted,
     imported: {
       changes: [
         ...removed,

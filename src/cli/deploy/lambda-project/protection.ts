@@ -30,7 +30,7 @@ export interface Protection {
   readonly existing: Existing | undefined;
   /**
    * The key `access` of the project's address. `given` is the value of a flag, if any. `stored` is the
-   * deployed value, and is undefined if that function is new or public.
+   * value of the deployed or deleted function, and is undefined if there is none, or if that is public.
    */
   readonly projectAccess: { readonly given: unknown; readonly stored: unknown };
   /** Whether the project has a protected route. */

@@ -64,5 +64,7 @@ export function sourceLines(one: Layered): readonly string[] {
 function afterDeployment({ merged, layers }: Layered): Draft {
   const percent = Number(merged.document['traffic'] ?? 100);
   const settings = settingsAfter(layers.stored?.settings, { settings: merged.document, percent });
-  return rewritten(merged, 'stored', { ...merged.document, ...settings });
+  const { mode, ofDeleted } = merged.access;
+  const kept = ofDeleted.includes('access') && { access: mode };
+  return rewritten(merged, 'stored', { ...merged.document, ...settings, ...kept });
 }

@@ -292,13 +292,14 @@ function isPlainIn({ document, withheld }: Described, { inner = '' }: Change): b
  * of the variables and settings that flags have given production.
  */
 function withoutSettings(lookUp: LookUp): LookUp {
-  return async (name) => {
+  const reduced: LookUp = async (name) => {
     const existing = await lookUp(name);
     const inherited = settingsWithEffect('restricts-callers').map(
       (key) => [key, existing?.settings[key]] as const,
     );
     return existing && { ...existing, settings: Object.fromEntries(inherited), secrets: [] };
   };
+  return Object.assign(reduced, { deleted: lookUp.deleted });
 }
 
 /**

@@ -290,7 +290,8 @@ export function describedSettings(deployment: Deployed): SettingName[] {
   return SETTING_NAMES.filter((name) => settings[name] !== undefined || !staysIfOmitted(name, deployment));
 }
 
-function staysIfOmitted(name: SettingName, { settings, percent }: Deployed): boolean {
+/** Whether the function keeps a setting that this deployment omits. */
+export function staysIfOmitted(name: SettingName, { settings, percent }: Deployed): boolean {
   // `jwt` and `callers` belong to the `access` that they came with.
   if (name === 'jwt') return settings?.access === undefined;
   if (name === 'callers') return (settings?.access ?? 'internal') === 'internal';
