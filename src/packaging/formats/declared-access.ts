@@ -25,21 +25,34 @@ import { containerFunctionsOf } from './container-files.ts';
  */
 const MAX_PARENTS = 6;
 
+/** The reason why a function should not be public. */
+export interface Closing {
+  readonly closedBecause: string;
+  /** True if a file certainly restricts the callers of this code, and false if it only may. */
+  readonly isPrivate: boolean;
+}
+
+const guess = (closedBecause: string): Closing => ({ closedBecause, isPrivate: false });
+
 /**
  * Returns the reason why a new function must not be public, if there is one.
  * @param handler the name of the code's Lambda handler. It is undefined if the code is no Lambda function,
  * and empty if the code is a program that fetches its events from Lambda's Runtime API.
  */
-export function reasonToClose(path: string, handler: string | undefined): string | undefined {
+export function reasonToClose(path: string, handler: string | undefined): Closing | undefined {
   const directory = statOf(path)?.isDirectory() === true ? resolve(path) : dirname(resolve(path));
   const places = Array.from({ length: MAX_PARENTS + 1 }, (_, up) => resolve(directory, '../'.repeat(up)));
   const files = [...new Set(places)].flatMap(lambdaFilesIn);
   const reasons = files.map((file) => reasonIn(relative('.', file), directory, handler));
   const unread = unreadFile(places, directory, handler, files.length > 0);
-  const ofUnread = unread && `baton does not read ${relative('.', unread)}, which may protect it`;
+  if (unread !== undefined)
+    reasons.push(guess(`baton does not read ${relative('.', unread)}, which may protect it`));
   const service = containerFunctionsOf(path).find(({ closedBy }) => closedBy !== undefined);
-  const ofService = service && `${relative('.', service.file)} keeps it private, by ${service.closedBy}`;
-  return reasons.find((reason) => reason !== undefined) ?? ofUnread ?? ofService;
+  if (service !== undefined) {
+    const closedBecause = `${relative('.', service.file)} keeps it private, by ${service.closedBy}`;
+    reasons.push({ closedBecause, isPrivate: true });
+  }
+  return reasons.find((reason) => reason?.isPrivate) ?? reasons.find((reason) => reason !== undefined);
 }
 
 /**
@@ -68,17 +81,17 @@ function unreadFile(
  * Returns the reason that one file of a Lambda project (SAM or Serverless) gives for keeping the code
  * private.
  */
-function reasonIn(file: string, directory: string, handler: string | undefined): string | undefined {
+function reasonIn(file: string, directory: string, handler: string | undefined): Closing | undefined {
   // Other code than a Lambda function, such as a front end in a subdirectory, is rarely one of the file's
   // functions. So an unreadable file counts against it only if both are in the same directory.
   const mayDeclare = handler !== undefined || (dirname(resolve(file)) === directory && isLambdaFile(file));
   try {
     const project = readLambdaProject(file);
     if (project !== undefined) return reasonOf(project, directory, handler, mayDeclare);
-    return handler === undefined ? undefined : `baton does not read ${file}, which may protect it`;
+    return handler === undefined ? undefined : guess(`baton does not read ${file}, which may protect it`);
   } catch (error) {
     if (!isBatonError(error)) throw error;
-    return mayDeclare ? `its access rules cannot be read (${error.message})` : undefined;
+    return mayDeclare ? guess(`its access rules cannot be read (${error.message})`) : undefined;
   }
 }
 
@@ -87,7 +100,7 @@ function reasonOf(
   directory: string,
   handler: string | undefined,
   mayDeclare: boolean,
-): string | undefined {
+): Closing | undefined {
   const own = functionsFor(functions, directory, handler);
   // A build may turn a handler that the file does not name into any of its functions.
   const candidates = own.length === 0 && handler !== undefined ? functions : own;
@@ -99,11 +112,17 @@ function reasonOf(
   // One protected route is enough, because without the file the function would serve every path.
   const guarded = routes.find(({ isProtected }) => isProtected);
   if (guarded?.unread[0] !== undefined)
-    return `baton cannot read ${guarded.unread[0].path.join('.')} in ${file}, which may protect it`;
-  if (guarded !== undefined) return `${file} protects ${guarded.method} ${guarded.path}`;
+    return guess(`baton cannot read ${guarded.unread[0].path.join('.')} in ${file}, which may protect it`);
+  // Only the function that the file names by this handler is certainly this code.
+  const named = handler ? own.filter((one) => hasHandler(one, directory, handler)) : [];
+  if (guarded !== undefined) {
+    const isPrivate = named.flatMap(allRoutesOf).some((one) => one.isProtected && one.unread.length === 0);
+    return { closedBecause: `${file} protects ${guarded.method} ${guarded.path}`, isPrivate };
+  }
   // A function that the file declares without any usable HTTP route could not be called from outside there.
   const isJob = handler !== undefined && own.length > 0 && routes.every((one) => one.isUnsupported);
-  return isJob ? `${file} gives it no HTTP route` : undefined;
+  // Routes that baton does not support may be public there, so that is no certain restriction.
+  return isJob ? guess(`${file} gives it no HTTP route`) : undefined;
 }
 
 /** Returns the declared functions that may be this code. */
@@ -117,16 +136,18 @@ function functionsFor(
     return all.filter((one) =>
       contains(directory, findHandler(resolve(one.directory), one.handler)?.file ?? resolve(one.directory)),
     );
-  const own = identityOf(directory, handler);
-  const same = all.filter((one) => {
-    const code = codeOf(one);
-    return identityOf(one.directory, (typeof code === 'object' && code.handler) || one.handler) === own;
-  });
+  const same = all.filter((one) => hasHandler(one, directory, handler));
   // If no handler matches, the code may be that of an image or an archive, because the file does not show
   // where their sources are.
   return same.length > 0
     ? [...same, ...all.filter((one) => one.field.isUnknown)]
     : all.filter((one) => !isRunnable(one));
+}
+
+function hasHandler(declared: DeclaredFunction, directory: string, handler: string): boolean {
+  const code = codeOf(declared);
+  const name = (typeof code === 'object' && code.handler) || declared.handler;
+  return identityOf(declared.directory, name) === identityOf(directory, handler);
 }
 
 /**

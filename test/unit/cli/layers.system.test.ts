@@ -1,6 +1,5 @@
 /** Every way to deploy merges the same layers: over gRPC, with the state machine behind it. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { run } from '../../../src/cli/program.ts';
 import { CURRENT_VERSION } from '../../../src/core/model/capabilities.ts';
 import { mainRevision, type FunctionRecord } from '../../../src/core/model/function.ts';
 import { unmeasuredMiB } from '../../../src/core/model/functions/memory.ts';
@@ -9,6 +8,7 @@ import { assert } from '../../../src/lib/assert.ts';
 import { functionName } from '../../../src/lib/ids.ts';
 import { startCompletingReplica, type TestReplica } from '../api/replica.ts';
 import { put, remove } from '../metadata/commands.ts';
+import { runLine } from './command-line.ts';
 import { Folder } from './folder.ts';
 
 const SERVICE = `service: shop
@@ -31,17 +31,7 @@ afterEach(() => {
   return replica.close();
 });
 
-async function attempt(line: string): Promise<{ code: number; out: string; err: string }> {
-  const printed = { out: '', err: '' };
-  const terminal = {
-    out: (text: string | Uint8Array) => void (printed.out += String(text)),
-    err: (text: string) => void (printed.err += text),
-    ask: undefined,
-  };
-  const options = { terminal, version: '0', self: [], addProcessCommands: () => undefined };
-  const code = await run(options, ['--server', replica.grpc, ...line.split(' ')]);
-  return { code, ...printed };
-}
+const attempt = (line: string): ReturnType<typeof runLine> => runLine(replica, line);
 
 async function baton(line: string): Promise<{ out: string; err: string }> {
   const { code, ...printed } = await attempt(line);

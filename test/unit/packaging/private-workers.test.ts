@@ -13,10 +13,11 @@ const toml = (lines: string): Files => ({ ...CODE, 'wrangler.toml': `main = "src
 const PRIVATE = toml('workers_dev = false');
 const withPackage = (manifest: object): Files => ({ ...PRIVATE, 'package.json': JSON.stringify(manifest) });
 
-async function reasonFor(files: Files, path = '.'): Promise<string | undefined> {
+async function reasonFor(files: Files, path = '.', wranglerEnv?: string): Promise<string | undefined> {
   const workers = { platform: OWN_PLATFORM, node: process.versions.node, pythons: [] };
   const { closedBecause } = await plannedCode({
     path: join(project(files), path),
+    wranglerEnv,
     origin: '',
     env: {},
     command: [],
@@ -26,12 +27,18 @@ async function reasonFor(files: Files, path = '.'): Promise<string | undefined> 
   return closedBecause;
 }
 
-it.each<[string, Files, string?]>([
+it.each<[string, Files, string?, string?]>([
   ['workers_dev is false', PRIVATE],
   ['its list of routes is empty', toml('workers_dev = false\nroutes = []')],
   ['its route is empty', toml('workers_dev = false\nroute = ""')],
   ['only versions have URLs', toml('workers_dev = false\npreview_urls = true')],
-  ['only an environment has a route', toml('workers_dev = false\n[env.live]\nroute = "a.test/*"')],
+  [
+    'only another environment has a route',
+    toml('workers_dev = false\nenv.live.route = "a.test/*"'),
+    '.',
+    'none',
+  ],
+  ['its environment inherits workers_dev', toml('workers_dev = false\nenv.live.vars.A = 1'), '.', 'live'],
   [
     'its file is JSON',
     { ...CODE, 'wrangler.jsonc': '{ "main": "src/index.js", "workers_dev": false, } // a' },
@@ -40,18 +47,26 @@ it.each<[string, Files, string?]>([
   ['its entry is deployed alone', toml('workers_dev = false\n[ai]\nbinding = "AI"'), 'src/index.js'],
   ['the directory of its entry is deployed', PRIVATE, 'src'],
   ['a framework builds it', withPackage({ dependencies: { next: '15' }, scripts: { build: 'next build' } })],
-])('is closed if %s', async (_, files, path) => {
-  expect(await reasonFor(files, path)).toMatch(/wrangler\.\w+ has workers_dev = false and no route$/);
+])('is closed if %s', async (_, files, path, environment) => {
+  expect(await reasonFor(files, path, environment)).toMatch(
+    /wrangler\.\w+ has workers_dev = false and no route$/,
+  );
 });
 
-it.each<[string, Files, string?]>([
+it.each<[string, Files, string?, string?]>([
   ['a Worker at workers.dev', toml('')],
   ['a Worker with a route', toml('workers_dev = false\nroute = "a.test/*"')],
   [
     'a Worker with a domain',
     toml('workers_dev = false\n[[routes]]\npattern = "a.test"\ncustom_domain = true'),
   ],
-  ['a Worker with one private environment', toml('[env.test]\nworkers_dev = false')],
+  ['a Worker with one private environment', toml('env.test.workers_dev = false'), '.', 'none'],
+  [
+    'an environment that inherits a route',
+    toml('route = "a.test/*"\nenv.live.workers_dev = false'),
+    '.',
+    'live',
+  ],
   ['another module of the project', { ...PRIVATE, 'other.js': 'export default () => "";' }, 'other.js'],
   ['a site below the project', { ...PRIVATE, ...PAGE }, 'public'],
   [
@@ -61,6 +76,13 @@ it.each<[string, Files, string?]>([
       's.js': 'require("http").createServer().listen(process.env.PORT);',
     },
   ],
-])('leaves %s public', async (_, files, path) => {
-  expect(await reasonFor(files, path)).toBeUndefined();
+])('leaves %s public', async (_, files, path, environment) => {
+  expect(await reasonFor(files, path, environment)).toBeUndefined();
+});
+
+it('needs a choice for an entry that is deployed alone only if the environments differ in their address', async () => {
+  const files = toml('env.live.workers_dev = false\nenv.test.vars.A = 1');
+  await expect(reasonFor(files, 'src/index.js')).rejects.toThrow(/environments: live$/);
+  expect(await reasonFor(files, 'src/index.js', 'live')).toContain('workers_dev = false');
+  expect(await reasonFor(toml('env.test.vars.A = 1'), 'src/index.js')).toBeUndefined();
 });
