@@ -196,7 +196,9 @@ function refusal(
   if (absent.startsWith('cloudflare:'))
     return invalidPath(
       `${shown}: ${absent} exists only on Cloudflare${place}`,
-      'remove the import: export default { fetch }, and use its parameters env and ctx',
+      absent === 'cloudflare:node'
+        ? 'remove the import and the call of listen, and make the server the default export'
+        : 'remove the import: export default { fetch }, and use its parameters env and ctx',
     );
   const [, runtime, command] = OF_RUNTIMES.find(([pattern]) => pattern.test(absent)) ?? [];
   if (runtime !== undefined)

@@ -133,6 +133,13 @@ describe('a link that is deployed', () => {
     );
   });
 
+  it('that installs the surrounding repository as a package gets a hint for its lock file', async () => {
+    link('fn/node_modules/@acme/kit', '../../..');
+    await expect(packageFunction(at('fn'), ['node', 'main.js'])).rejects.toMatchObject({
+      hint: expect.stringContaining('if only the lock file has the link') as string,
+    });
+  });
+
   it('to more than a worker would unpack is named', async () => {
     link('fn/huge', '../huge');
     file('huge/disk');

@@ -34,6 +34,17 @@ it('names an SDK for Node that package.json does not list', async () => {
   });
 });
 
+it('advises a Node server for Cloudflare to export itself', async () => {
+  const directory = project({
+    'wrangler.json': '{"main": "site.js"}',
+    'site.js': `import { httpServerHandler } from 'cloudflare:node'; export default httpServerHandler({ port: 80 });`,
+  });
+  await expect(packageFunction(directory)).rejects.toMatchObject({
+    message: expect.stringContaining('cloudflare:node exists only on Cloudflare') as string,
+    hint: expect.stringContaining('make the server the default export') as string,
+  });
+});
+
 it.each([
   ['ReferenceError: Bun is not defined', 'Bun'],
   ["Only URLs with a scheme in: file, data, and node are supported. Received protocol 'bun:'", 'Bun'],
