@@ -54,6 +54,8 @@ export class NamedFiles {
   readonly #root: string;
   readonly #scanned = new Set<string>();
   readonly #queue: string[] = [];
+  /** The found directories whose modules are still to be scanned. */
+  readonly #directories: string[] = [];
 
   constructor(rules: NamingRules) {
     this.#rules = rules;
@@ -63,17 +65,23 @@ export class NamedFiles {
   /**
    * Scans modules whose imports a bundler has followed already, so only their paths and `require.resolve`
    * calls count.
+   * @returns the paths that they lead to from file to file, without those that only some module of a named
+   *   directory leads to
    */
-  scanBundled(files: readonly string[]): void {
+  scanBundled(files: readonly string[]): readonly string[] {
     for (const file of files) this.#scanned.add(file);
     for (const file of files) this.#scan(file, true);
+    this.#scanQueue();
+    const direct = [...this.paths];
     this.scan([]);
+    return direct;
   }
 
   /** Scans modules for paths and imports, and then the modules that these lead to. */
   scan(files: readonly string[]): void {
-    for (const file of files) this.#enqueue(file);
-    for (let file = this.#queue.pop(); file !== undefined; file = this.#queue.pop()) this.#scan(file, false);
+    for (const file of [...files, ...this.#directories.splice(0).flatMap(codeIn)]) this.#enqueue(file);
+    this.#scanQueue();
+    if (this.#directories.length > 0) this.scan([]);
   }
 
   /** Adds a path that a command names. */
@@ -97,6 +105,10 @@ export class NamedFiles {
       (path) =>
         `${relative(this.#rules.home, path)} is named in the code but not packaged: it is outside the project ${this.#root}`,
     );
+  }
+
+  #scanQueue(): void {
+    for (let file = this.#queue.pop(); file !== undefined; file = this.#queue.pop()) this.#scan(file, false);
   }
 
   #enqueue(file: string): void {
@@ -199,8 +211,9 @@ export class NamedFiles {
       return false;
     }
     this.paths.add(path);
-    if (isLoaded && !path.includes('/node_modules/'))
-      for (const file of statOf(path)?.isDirectory() === true ? codeIn(path) : [path]) this.#enqueue(file);
+    if (!isLoaded || path.includes('/node_modules/')) return true;
+    if (statOf(path)?.isDirectory() === true) this.#directories.push(path);
+    else this.#enqueue(path);
     return true;
   }
 }
