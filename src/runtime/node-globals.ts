@@ -5,10 +5,14 @@
  *
  * Only globals that cost a boot nothing belong here. web-classes.ts and undici.ts have the others.
  */
+import { builtin } from './builtin.ts';
+
 export { Blob, Buffer } from 'node:buffer';
-export { default as process } from 'node:process';
 export { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers';
 export { URL, URLSearchParams } from 'node:url';
+
+/** A bundle would copy each property for a default import, which is a hundredth of a start. */
+export const process = builtin('node:process') as NodeJS.Process;
 
 // No module exports these. This file is loaded before the function.
 export const AbortController: typeof globalThis.AbortController = globalThis.AbortController;

@@ -21,7 +21,7 @@ export function prepareLambda({ handler }: LambdaConfig): void {
   setVariables(handler);
   Object.assign(globalThis, { awslambda });
   const { console } = globalThis;
-  Object.assign(console, { fatal: console.error });
+  Object.assign(console, { fatal: console.error.bind(console) });
   const level = Object.keys(CONSOLE_METHODS).indexOf(
     process.env['AWS_LAMBDA_LOG_LEVEL']?.toUpperCase() ?? '',
   );
