@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import { findSourceMap, syncBuiltinESMExports } from 'node:module';
 import { Buffer, URL } from '../node-globals.ts';
 
-const DRAWING = /^(?:random|pseudoRandom|p?rng$|getRandomValues|generate(?:Key|Prime))/;
+const DRAWING = /^(?:random|pseudoRandom|p?rng$|getRandomValues|encapsulate|generate(?:Key|Prime))/;
 const OPENING = /^(?:open|readFile)(?:Sync)?$/;
 const DEVICES = /^(?:file:\/\/)?(?:\/dev\/u?random|\/proc\/sys\/kernel\/random\/uuid)$/;
 const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;

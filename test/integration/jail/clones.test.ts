@@ -17,6 +17,12 @@ import {
   valuesOf,
 } from '../../jails/clones.ts';
 import { DRAWERS, RESETTERS, WRITERS } from '../../jails/clone-sharing.ts';
+import {
+  RANDOM_FLAGS,
+  RANDOM_SOURCES,
+  sharedSources,
+  type RandomSample,
+} from '../../jails/random-sources.ts';
 import { callOnce, hasPython, makeBench, program, type Bench, type Started } from '../drivers/harness.ts';
 
 const WAIT = { timeout: 20_000, interval: 20 };
@@ -175,6 +181,28 @@ describe.runIf(canIsolate)('clones', () => {
   test.each(RESETTERS)('in $language run the reset callback of a package', async ({ files, spec }) => {
     const values = await valuesOf(bench, files, { ...spec, allowSharedRandomness: false }, 3);
     expect(new Set(values).size).toBe(3);
+  });
+
+  test('differ in every random source of Node, and in each way of running code in a context', async () => {
+    const sample = async (): Promise<RandomSample> => {
+      const spec = { ...CLONE, env: [{ name: 'NODE_OPTIONS', value: RANDOM_FLAGS }] };
+      const clone = await bench.start({ 'main.mjs': RANDOM_SOURCES }, spec);
+      expect(clone.notCloned).toBeUndefined();
+      return JSON.parse(await bodyOf(clone)) as RandomSample;
+    };
+    expect(sharedSources(await sample(), await sample())).toEqual([]);
+  });
+
+  test('leave a context’s given Math alone, and give its code no way out', async () => {
+    const code = `import { runInNewContext as run } from 'node:vm';
+      export default () => [
+        run('Math.random()', { Math: { random: () => 4 } }),
+        run('typeof Math', { Math: undefined }),
+        run('Math.random.constructor("return typeof process")()'),
+      ];`;
+    const clone = await bench.start({ 'main.mjs': code }, CLONE);
+    expect(clone.notCloned).toBeUndefined();
+    expect(await bodyOf(clone)).toBe('[4,"undefined","undefined"]');
   });
 
   test.each(LANGUAGES)('share no random value in $language', async ({ files, spec }) => {
