@@ -37,7 +37,7 @@ export interface Context {
   waitUntil(work: Promise<unknown>): void;
   /**
    * Accepts a WebSocket upgrade, like `Deno.upgradeWebSocket`. The `socket` opens once the handler returns
-   * the `response`.
+   * the `response`, or another with status 101, such as a middleware's copy. Its headers are sent.
    * @throws TypeError if the request is not a WebSocket upgrade
    */
   upgradeWebSocket(
@@ -93,6 +93,7 @@ export interface Socket extends EventTarget {
   /** 0: connecting, 1: open, 2: closing, 3: closed. */
   readonly readyState: number;
   readonly bufferedAmount: number;
+  /** The type of binary messages. As in Deno, the default is `arraybuffer`. */
   binaryType: 'blob' | 'arraybuffer';
   onopen: ((event: Event) => unknown) | null;
   onmessage: ((event: Event & { readonly data: string | ArrayBuffer | Blob }) => unknown) | null;

@@ -75,14 +75,14 @@ function piecesOf(stream: ReadableStream<Uint8Array>): ReadableStream<Uint8Array
 }
 
 /** The Response of undici, node-fetch, a polyfill or another realm. */
-interface ResponseLike {
+export interface ResponseLike {
   readonly status: number;
   readonly headers: Iterable<readonly [string, string]> & { getSetCookie?(): string[] };
   readonly body?: unknown;
   arrayBuffer(): Promise<ArrayBuffer>;
 }
 
-function isResponseLike(value: object): value is ResponseLike {
+export function isResponseLike(value: object): value is ResponseLike {
   const { status, headers, arrayBuffer } = value as Partial<ResponseLike>;
   return (
     typeof status === 'number' &&

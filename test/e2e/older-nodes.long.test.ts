@@ -4,9 +4,14 @@
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
+import { honoChat } from '../fixtures/hono-chat.ts';
 import { replacing, WITHOUT_GLOBALS } from '../fixtures/polyfills.ts';
+import { RANDOM_FLAGS, RANDOM_SOURCES, sharedSources, type RandomSample } from '../jails/random-sources.ts';
 import { Folder } from '../unit/cli/folder.ts';
 import { http, TestCluster } from './harness.ts';
 
@@ -20,6 +25,7 @@ const HANDLER = `export default async (request) => {
 };`;
 const LAMBDA = `export const handler = async (event) => ({ statusCode: 200, body: process.versions.node + event.rawPath });`;
 
+const { canIsolate } = await examineHost({ runtime: 'crun' });
 const cluster = new TestCluster();
 const folder = new Folder();
 
@@ -34,11 +40,23 @@ function mirror(release: string): void {
   });
 }
 
-async function deploy(kind: string, release: string, files: Record<string, string>): Promise<string> {
+async function deploy(
+  kind: string,
+  release: string,
+  files: Record<string, string>,
+  ...flags: string[]
+): Promise<string> {
   const name = `${kind}-${Number.parseInt(release, 10)}`;
   for (const [path, text] of Object.entries({ ...files, '.nvmrc': release }))
     folder.write({ [`${name}/${path}`]: text });
-  const { code, stdout, stderr } = await cluster.run('deploy', folder.at(name), '--name', name, '--json');
+  const { code, stdout, stderr } = await cluster.run(
+    'deploy',
+    folder.at(name),
+    '--name',
+    name,
+    '--json',
+    ...flags,
+  );
   expect(code, stderr).toBe(0);
   return (JSON.parse(stdout) as { readonly urls: readonly string[] }).urls[0] ?? '';
 }
@@ -66,6 +84,32 @@ describe.for(RELEASES)('with Node %s', { timeout: 180_000 }, (release) => {
     const url = await deploy('polyfills', release, { 'index.mjs': replacing() + WITHOUT_GLOBALS });
     expect((await http(url)).body).toBe('größe');
     expect((await http(`${url}/json`, { method: 'POST', body: '[1]' })).body).toBe('[1]');
+  });
+
+  it('a WebSocket opens behind Hono’s middleware', async () => {
+    const url = await deploy('chat', release, { 'index.mjs': honoChat() });
+    const socket = new WebSocket(url, { origin: 'https://app.test', headers: { authorization: 'Bearer key' } });
+    const [[response]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
+    expect(response).toMatchObject({ headers: { 'set-cookie': ['before=1; Path=/', 'after=2; Path=/'] } });
+    socket.send(Buffer.alloc(1_000));
+    expect(String((await once(socket, 'message'))[0])).toBe('1000 bytes');
+    socket.close();
+  });
+
+  it.runIf(canIsolate)('clones differ in every random source', async () => {
+    const keys = ['clone=true', 'allowSharedRandomness=true', 'concurrency=1', 'min=3'];
+    const flags = [...keys.flatMap((key) => ['--set', key]), '--env', `NODE_OPTIONS=${RANDOM_FLAGS}`];
+    const url = await deploy('random', release, { 'index.mjs': RANDOM_SOURCES }, ...flags);
+    const clones = new Map<string, RandomSample>();
+    const countClones = async (): Promise<number> => {
+      const responses = await Promise.all([http(url), http(url), http(url)]);
+      const samples = responses.map(({ body }) => JSON.parse(body) as RandomSample);
+      for (const sample of samples) if (sample.isClone) clones.set(sample.sandbox, sample);
+      return clones.size;
+    };
+    await expect.poll(countClones).toBeGreaterThan(1);
+    const [one, other] = [...clones.values()] as [RandomSample, RandomSample];
+    expect(sharedSources(one, other)).toEqual([]);
   });
 
   it('a Lambda function responds', async () => {

@@ -26,6 +26,8 @@ interface Parts {
   body: WholeBody | null;
 }
 
+export const SWITCHING_PROTOCOLS = 101;
+
 /** https://fetch.spec.whatwg.org/#null-body-status */
 const WITHOUT_BODY = new Set([204, 205, 304]);
 /** The members that are read to send a response. */
@@ -96,7 +98,8 @@ class ResponseState implements State<Response> {
   }
 
   clone(): Response {
-    return responseOf(this.real().clone());
+    const copy = this.real().clone();
+    return responseOf(this.status === SWITCHING_PROTOCOLS ? asUpgrade(copy) : copy);
   }
 
   takeWhole(): WholeResponse | undefined {
@@ -134,13 +137,24 @@ function isPlainBytes(body: unknown): body is Uint8Array {
   return types.isArrayBuffer(body.buffer) && !(body.buffer as { resizable?: boolean }).resizable;
 }
 
+/** Node's constructor refuses the status of a WebSocket's upgrade, so that is set afterwards. */
+export function asUpgrade(real: Response): Response {
+  return Object.defineProperty(real, 'status', { value: SWITCHING_PROTOCOLS });
+}
+
+/** As in Deno, an upgrade can be constructed, because middleware copies a response to change it. */
+function construct(...given: [body: unknown, init: unknown]): Response {
+  const { Response } = nodeClasses();
+  const [body, init] = given as ConstructorParameters<typeof Response>;
+  if (body !== null || init?.status !== SWITCHING_PROTOCOLS) return new Response(body, init);
+  const { headers = {}, statusText = '' } = init;
+  return asUpgrade(new Response(null, { headers, statusText }));
+}
+
 function stateFrom(body: unknown, init: unknown): ResponseState {
   const isWhole = body === null || typeof body === 'string' || isPlainBytes(body);
   const parts = isWhole ? partsOf(init, body !== null) : undefined;
-  if (parts === undefined) {
-    const given = [body, initForNode(init)] as ConstructorParameters<typeof globalThis.Response>;
-    return new ResponseState(undefined, new (nodeClasses().Response)(...given));
-  }
+  if (parts === undefined) return new ResponseState(undefined, construct(body, initForNode(init)));
   if (typeof body === 'string') return withText(parts, body, 'text/plain;charset=UTF-8');
   // The function may change its bytes later.
   if (body !== null) parts.body = Buffer.from(body as Uint8Array);

@@ -46,7 +46,8 @@ export class FunctionSocket extends EventTarget {
   onclose: Handler = null;
   readonly #complain: (error: unknown) => void;
   readonly #guards = new WeakMap<Listener, (event: Event) => void>();
-  #binaryType: BinaryType = 'blob';
+  /** As in Deno's servers. Browsers begin with `blob`. */
+  #binaryType: BinaryType = 'arraybuffer';
   #socket: WebSocket | undefined;
   /** What it was closed with before it was open. */
   #closedWith: readonly [code: number | undefined, reason: string | undefined] | undefined;

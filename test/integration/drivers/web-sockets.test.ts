@@ -1,10 +1,12 @@
 /** WebSockets to real sandboxes, through a data plane. */
+import type { IncomingHttpHeaders } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { WebSocket, type ClientOptions } from 'ws';
 import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import { freeRange } from '../../fixtures/free-range.ts';
+import { honoChat } from '../../fixtures/hono-chat.ts';
 import { livePlane } from '../../unit/proxy/live-plane.ts';
 import { call, makeBench, open as request, program, ROOT, type Bench, type Started } from './harness.ts';
 
@@ -44,6 +46,8 @@ interface Client {
   readonly socket: WebSocket;
   readonly heard: (string | Buffer)[];
   readonly closed: Promise<string>;
+  /** Of the 101. */
+  readonly headers: IncomingHttpHeaders;
 }
 
 /** Resolves when it is open. */
@@ -61,8 +65,10 @@ async function open(
   const closed = new Promise<string>((resolve) =>
     socket.on('close', (code, reason) => resolve(`${code} ${reason.toString()}`.trim())),
   );
+  let headers: IncomingHttpHeaders = {};
+  socket.once('upgrade', (response) => (headers = response.headers));
   await new Promise((resolve, reject) => socket.once('open', resolve).once('error', reject));
-  return { socket, heard, closed };
+  return { socket, heard, closed, headers };
 }
 
 test.each([
@@ -81,11 +87,10 @@ test.each([
 });
 
 describe('a function’s socket', () => {
-  test('has the events, states and binary types of the standard', async () => {
+  test('has the events and states of the standard, and begins with the binary type of Deno', async () => {
     const source = `
       const seen = [socket.readyState];
       try { socket.send('early'); } catch (error) { seen.push(error.name); }
-      socket.binaryType = 'arraybuffer';
       socket.addEventListener('open', { handleEvent: (event) => seen.push(event.type, socket.readyState) }, { once: true });
       const never = () => seen.push('never');
       socket.addEventListener('open', never);
@@ -148,7 +153,7 @@ describe('a function’s socket', () => {
 
   test('is closed with 1009 by a message over 16 MiB, and takes one of that size', async () => {
     const { socket, heard, closed } = await open(
-      await bench.start(socketed(`socket.onmessage = ({ data }) => socket.send(String(data.size));`)),
+      await bench.start(socketed(`socket.onmessage = ({ data }) => socket.send(String(data.byteLength));`)),
     );
     socket.send(Buffer.alloc(16 << 20));
     await vi.waitFor(() => expect(heard).toEqual([String(16 << 20)]), WAIT);
@@ -190,6 +195,50 @@ test('a function’s socket is closed with 1001 also if an answer does not end b
   bench.driver.drain(sandbox.id, 600);
   expect(await closed).toBe('1001');
   await expect(endless.toArray()).rejects.toThrow('aborted');
+});
+
+describe('an upgrade', () => {
+  test('passes Hono’s middleware, which adds its headers or refuses', async () => {
+    const sandbox = await bench.start({ 'main.mjs': honoChat() });
+    await expect(open(sandbox)).rejects.toThrow('Unexpected server response: 401');
+    const asked = { origin: 'https://app.test', headers: { authorization: 'Bearer key' } };
+    const { socket, heard, headers } = await open(sandbox, [], asked);
+    expect(headers).toMatchObject({
+      'access-control-allow-origin': 'https://app.test',
+      'x-frame-options': 'SAMEORIGIN',
+      'set-cookie': ['before=1; Path=/', 'after=2; Path=/'],
+    });
+    socket.send(Buffer.alloc(1_000));
+    await vi.waitFor(() => expect(heard).toEqual(['1000 bytes']), WAIT);
+  });
+
+  const FIELDS = `[['x-name', ' Zoë '], ['upgrade', 'h2c'], ['connection', 'close'], ['sec-websocket-accept', 'x'],
+    ['sec-websocket-protocol', 'x'], ['content-length', '5'], ['transfer-encoding', 'chunked'], ['content-type', 'a/b']]`;
+  const IN_PLACE = `for (const field of ${FIELDS}) response.headers.set(...field);`;
+
+  test.each([
+    ['its response', IN_PLACE, []],
+    ['its response of Node’s class', IN_PLACE, [{ name: 'BATON_WEB_CLASSES', value: 'node' }]],
+    ['a clone', `${IN_PLACE} return response.clone();`, []],
+    ['a new response', `return new Response(undefined, { status: 101, headers: ${FIELDS} });`, []],
+    ['a polyfill’s response', `return new class { status = 101; headers = ${FIELDS}; arrayBuffer() {} };`, []],
+  ])('has the headers of %s, except those of the handshake and of a body', async (_, code, env) => {
+    const source = socketed(`socket.onopen = () => socket.send('größe'); ${code}`);
+    const { heard, headers } = await open(await bench.start(source, { env }));
+    expect(headers).toMatchObject({ 'x-name': 'Zoë', upgrade: 'websocket', connection: 'upgrade' });
+    expect(Object.keys(headers).join()).not.toMatch(/content-|transfer-|protocol/);
+    await vi.waitFor(() => expect(heard).toEqual(['größe']), WAIT);
+  });
+
+  test.each([
+    [
+      'no call of upgradeWebSocket',
+      { 'main.mjs': `export default () => new Response(null, { status: 101 });` },
+    ],
+    ['a header that HTTP forbids', socketed(`response.headers.set('x-a', 'a\\x01');`)],
+  ])('with %s gets 500', async (_, files) => {
+    await expect(open(await bench.start(files))).rejects.toThrow('Unexpected server response: 500');
+  });
 });
 
 describe('a function that is asked for a WebSocket', () => {
