@@ -184,13 +184,17 @@ describe.runIf(canIsolate)('clones', () => {
   });
 
   test('differ in every random source of Node, and in each way of running code in a context', async () => {
+    const files = { 'main.mjs': RANDOM_SOURCES };
+    const templates = new Set<number | undefined>();
     const sample = async (): Promise<RandomSample> => {
       const spec = { ...CLONE, env: [{ name: 'NODE_OPTIONS', value: RANDOM_FLAGS }] };
-      const clone = await bench.start({ 'main.mjs': RANDOM_SOURCES }, spec);
+      const clone = await bench.start(files, spec);
       expect(clone.notCloned).toBeUndefined();
+      templates.add(clone.template?.pid);
       return JSON.parse(await bodyOf(clone)) as RandomSample;
     };
     expect(sharedSources(await sample(), await sample())).toEqual([]);
+    expect(templates.size).toBe(1);
   });
 
   test('leave a context’s given Math alone, and give its code no way out', async () => {
