@@ -88,7 +88,10 @@ describe.for(RELEASES)('with Node %s', { timeout: 180_000 }, (release) => {
 
   it('a WebSocket opens behind Hono’s middleware', async () => {
     const url = await deploy('chat', release, { 'index.mjs': honoChat() });
-    const socket = new WebSocket(url, { origin: 'https://app.test', headers: { authorization: 'Bearer key' } });
+    const socket = new WebSocket(url, {
+      origin: 'https://app.test',
+      headers: { authorization: 'Bearer key' },
+    });
     const [[response]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
     expect(response).toMatchObject({ headers: { 'set-cookie': ['before=1; Path=/', 'after=2; Path=/'] } });
     socket.send(Buffer.alloc(1_000));

@@ -221,7 +221,11 @@ describe('an upgrade', () => {
     ['its response of Node’s class', IN_PLACE, [{ name: 'BATON_WEB_CLASSES', value: 'node' }]],
     ['a clone', `${IN_PLACE} return response.clone();`, []],
     ['a new response', `return new Response(undefined, { status: 101, headers: ${FIELDS} });`, []],
-    ['a polyfill’s response', `return new class { status = 101; headers = ${FIELDS}; arrayBuffer() {} };`, []],
+    [
+      'a polyfill’s response',
+      `return new class { status = 101; headers = ${FIELDS}; arrayBuffer() {} };`,
+      [],
+    ],
   ])('has the headers of %s, except those of the handshake and of a body', async (_, code, env) => {
     const source = socketed(`socket.onopen = () => socket.send('größe'); ${code}`);
     const { heard, headers } = await open(await bench.start(source, { env }));
