@@ -51,8 +51,8 @@ const hasAge = (path: string, ageMs: number): boolean =>
   Math.abs(Date.now() - statSync(path).mtimeMs) >= ageMs;
 
 /**
- * All waiting processes find a stale file at once. They check it again one at a time, because a slow one would
- * otherwise remove the file of the next holder.
+ * All waiting processes find a stale file at once. They check it again one at a time, because a slow one
+ * would otherwise remove the file of the next holder.
  */
 function removeStale(path: string, stale: string, staleMs: number): void {
   const takeover = { path: `${path}.takeover`, text: '', mode: 0o644, staleMs: STALE_TAKEOVER_MS };
