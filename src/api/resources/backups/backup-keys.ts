@@ -1,5 +1,5 @@
 /**
- * Reads the entries of backups that have some data stowed in unrelated fields, for backup-file.ts. An
+ * Converts the entries of backups that have some data stowed in unrelated fields, for backup-file.ts. An
  * entry is a command of Raft's log, and has a request id, which consists of a number (the base) and a text
  * (the nonce). Backups of releases 0.6 to 0.11 have these forms:
  *
@@ -8,13 +8,23 @@
  * - The ids of volumes follow the revision's origin, the text that names where it was deployed from.
  * - A receiver of alerts, or the schedule of backups, is JSON in the nonce of an empty `EditHttps`. Backups
  *   of 0.12 have this form too.
+ *
+ * In backups of 0.13, the entry of a deleted name is in the nonce of an empty part of the audit list.
  */
 import { z } from 'zod';
 import { NO_REQUEST } from '../../../core/metadata/table.ts';
 import type { SandboxSpec } from '../../../core/model/function.ts';
-import type { EditHttps, EditUpkeep, RequestId, RestoreRevision } from '../../../core/model/metadata.ts';
+import type {
+  AddAudit,
+  EditHttps,
+  EditUpkeep,
+  RequestId,
+  RestoreDeletedName,
+  RestoreRevision,
+} from '../../../core/model/metadata.ts';
 import { FILLED_KEYS } from '../../../core/model/functions/set-keys.ts';
 import { digest } from '../../../lib/ids.ts';
+import { decodeMetadataCommand, encodeMetadataCommand } from '../../../wire/metadata-codec.ts';
 import { upkeepEditFrom } from '../../../wire/upkeep-codec.ts';
 import { WireError } from '../../../wire/wire-error.ts';
 
@@ -72,6 +82,29 @@ export function withStowedUpkeepBack(entry: EditHttps): EditHttps | EditUpkeep {
   } catch (error) {
     throw new WireError('malformed', 'entry', error);
   }
+}
+
+const NAME_MARK = 'deleted-name:';
+
+/**
+ * Stows the entry of a deleted name. UPGRADE(0.12): the command line of that release checks each backup that
+ * it downloads, and rejects one with an unknown kind of entry. It sends this form back unchanged in a restore.
+ */
+export function stowedInAudit(entry: RestoreDeletedName): AddAudit {
+  const nonce = NAME_MARK + Buffer.from(encodeMetadataCommand(entry)).toString('base64');
+  return { kind: 'add-audit', requestId: { ...NO_REQUEST, nonce }, records: [], isRestored: true };
+}
+
+/**
+ * Returns the deleted name that is stowed in the entry, or else the entry itself.
+ * @throws WireError
+ */
+export function withStowedNameBack(entry: AddAudit): AddAudit | RestoreDeletedName {
+  const { nonce } = entry.requestId;
+  if (!nonce.startsWith(NAME_MARK)) return entry;
+  const stowed = decodeMetadataCommand(Buffer.from(nonce.slice(NAME_MARK.length), 'base64'));
+  if (stowed.kind !== 'restore-deleted-name') throw new WireError('malformed', 'entry');
+  return { kind: stowed.kind, requestId: NO_REQUEST, row: stowed.row };
 }
 
 function rewritten(
