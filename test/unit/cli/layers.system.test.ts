@@ -52,6 +52,25 @@ async function deleteClosed(flags: string): Promise<void> {
   replica.state.apply(replica.state.appliedIndex + 1, { ...remove('shop'), clusterVersion: CURRENT_VERSION });
 }
 
+it.each([
+  ['key', CURRENT_VERSION - 1, true],
+  ['key', CURRENT_VERSION, false],
+  ['public', CURRENT_VERSION - 1, false],
+])(
+  'deleting a function with access %s at version %i warns of lost access: %s',
+  async (access, clusterVersion, warns) => {
+    await baton(`deploy index.mjs --name shop --access ${access}`);
+    Object.assign(replica.backend, {
+      delete: async () => {
+        replica.state.apply(replica.state.appliedIndex + 1, { ...remove('shop'), clusterVersion });
+        return { uid: 1, laggards: [] };
+      },
+    });
+    Object.assign(replica.backend.calls, { cancelledOf: async () => 0 });
+    expect((await baton('delete shop')).err.includes('its name does not keep access')).toBe(warns);
+  },
+);
+
 it('a deleted name keeps its callers too, and the printed flag opens it', async () => {
   await deleteClosed('--access internal --set callers=billing');
   expect((await baton('deploy . --access internal --plan')).err).toMatch(/^shop: callers was omitted.*\n$/m);

@@ -4,12 +4,14 @@ import { isBatonError } from '../../../lib/errors.ts';
 import { functionName } from '../../../lib/ids.ts';
 import type { Context } from '../../context.ts';
 import { deployedNames, projectOf } from '../../deploy/lambda-project/existing.ts';
+import { storedOf } from '../../deploy/layers/stored.ts';
 import { counted } from '../../terminal/quantities.ts';
 import { printable } from '../../terminal/terminal.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { oneByOne, warnLaggards } from './answers.ts';
 import { addApplyCommand } from './apply.ts';
 import { addCallsCommands } from './calls.ts';
+import { readName } from './current.ts';
 import { addDeployCommand } from './deploy.ts';
 import { addInvokeCommand } from './invoke.ts';
 import { addLogsCommand } from '../inspect/logs.ts';
@@ -68,16 +70,45 @@ async function deleteAll(
   const items = names.map((name) => ({ name, where: '', read: client.call('getFunction', { name }) }));
   await Promise.allSettled(items.map(({ read }) => read));
   const projects = new Set<string>();
-  const deleted: string[] = [];
-  const replies = await oneByOne(items, 'deleted', async ({ name, read }) => {
+  const deleted: typeof items = [];
+  const replies = await oneByOne(items, 'deleted', async (item) => {
+    const { name, read } = item;
     const project = await projectBeforeDeletion(context, client, name, read);
     if (project !== undefined) projects.add(project);
     const reply = await client.deleteFunction(name, undefined, context.begunAt);
-    deleted.push(name);
+    deleted.push(item);
     return reply;
-  }).finally(() => Promise.all(deleted.map((name) => noteKeptSecrets(context, client, name))));
+  }).finally(() =>
+    Promise.all(
+      deleted.flatMap(({ name, read }) => [
+        noteKeptSecrets(context, client, name),
+        warnLostAccess(context, client, name, read),
+      ]),
+    ),
+  );
   for (const project of projects) await noteRemaining(context, client, project);
   return replies;
+}
+
+/**
+ * UPGRADE(0.12): warns that the name of a closed function has not kept its access. That happens while the
+ * cluster may have a replica of that release.
+ * @param read the function before its deletion
+ */
+async function warnLostAccess(
+  context: Context,
+  client: ApiClient,
+  name: string,
+  read: Promise<FunctionMessage>,
+): Promise<void> {
+  // The deletion has succeeded, so a failed read does not fail the command.
+  const { access = 'public', preview } = storedOf(await read.catch(() => undefined))?.settings ?? {};
+  if (access === 'public' || preview !== undefined) return;
+  const after = await readName(client, name).catch(() => undefined);
+  if (after !== undefined && (after.current ?? after.deleted) === undefined)
+    context.progress(
+      `warning: ${name}: its name does not keep access: ${String(access)}, because a replica is down or not upgraded; its next deployment is public unless it states the access`,
+    );
 }
 
 /**
