@@ -7,7 +7,7 @@
  */
 import { BatonError } from '../../lib/errors.ts';
 import { keysText } from '../../lib/wording.ts';
-import type { Assignment } from '../files/env-file.ts';
+import { INNER_QUOTE, type Assignment } from '../files/env-file.ts';
 import { isOnlyPlaceholder } from '../warnings/placeholders.ts';
 
 type Value = Pick<Assignment, 'name' | 'value'>;
@@ -46,7 +46,7 @@ const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
 const HASH =
   /(?:\$(?:\d[a-z]?|y|apr1|argon2[di]{1,2}|scrypt|pbkdf2[\w-]{0,8})|pbkdf2_sha\d{1,3})\$[\w$./+=,-]{20,}/g;
 /** The output of jq, JavaScript and Python for a missing value, and the mask of CI systems. */
-const NOTHING = /^(?:null|undefined|None|\*{3,})$/;
+const NOTHING = /^(?:null|undefined|None|\*{3})$/;
 
 function faultOf(value: string, form: Form): Fault | undefined {
   if (isOnlyPlaceholder(value)) return 'placeholder';
@@ -87,23 +87,20 @@ export function demandValues<One extends Value>(
   });
 }
 
+/** Shows how a file of variables holds these values as literal texts, with the first as the example. */
+export function literalLine(values: readonly Value[]): string {
+  const hasQuote = values.some(({ value }) => value.includes("'"));
+  return `${values[0]?.name}='TEXT'${hasQuote ? ` (with ${INNER_QUOTE} for each ' in it)` : ''}`;
+}
+
 /**
  * Checks lines of files of variables. A value in single quotes is literal, and passes.
  * @param defined the names in those files, and the function's variables and secrets
- * @param otherWay explains how to pass a literal text that has a single quote itself
  * @throws BatonError `invalid-argument` about the first file with wrong values
  */
-export function demandLines(
-  lines: readonly Assignment[],
-  defined: ReadonlySet<string>,
-  otherWay: (line: Assignment) => string,
-): void {
-  const hint = (wrong: readonly Assignment[]): string => {
-    const quotable = wrong.find(({ value }) => !value.includes("'"));
-    const other = wrong.find(({ value }) => value.includes("'"));
-    const ways = [quotable && `use single quotes, as ${quotable.name}='TEXT'`, other && otherWay(other)];
-    return `write the value itself there; for the literal text, ${ways.filter(Boolean).join(', or ')}`;
-  };
+export function demandLines(lines: readonly Assignment[], defined: ReadonlySet<string>): void {
+  const hint = (wrong: readonly Value[]): string =>
+    `write the value itself there; for the literal text, use single quotes, as ${literalLine(wrong)}`;
   const open = lines.filter(({ isLiteral }) => !isLiteral);
   for (const [source, own] of Map.groupBy(open, (line) => line.source))
     demandValues(own, { kind: 'line', defined }, { path: 'env', prefix: `${source}: `, hint });

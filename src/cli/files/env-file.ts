@@ -7,8 +7,10 @@ import { misplacedIn, TYPOGRAPHIC_QUOTE } from './characters.ts';
 
 /** Spaces may be non-breaking ones. */
 const NAME = /^[^\S\n]*(?:export[^\S\n]+)?([A-Za-z_][A-Za-z0-9_]*)[^\S\n]*=/;
-/** May have several lines. A comment may follow. */
-const QUOTED = /^[^\S\n]*(?:"((?:\\[^]|[^"\\])*)"|'([^']*)'|`([^`]*)`)[^\S\n]*(?:#[^\n]*)?(?=\n|$)/;
+/** May have several lines. A comment may follow. As in a shell, `'\''` is a quote within single quotes. */
+const QUOTED =
+  /^[^\S\n]*(?:"((?:\\[^]|[^"\\])*)"|'([^']*(?:'\\''[^']*)*)'|`([^`]*)`)[^\S\n]*(?:#[^\n]*)?(?=\n|$)/;
+export const INNER_QUOTE: string = String.raw`'\''`;
 const QUOTE = /^["'`]/;
 const ESCAPES: Readonly<Record<string, string>> = { '\\n': '\n', '\\"': '"', '\\\\': '\\' };
 
@@ -73,7 +75,7 @@ function problemOf(value: string): string | undefined {
 }
 
 function unquoted([, double, single, back]: RegExpExecArray): string {
-  if (double === undefined) return single ?? back ?? '';
+  if (double === undefined) return single?.replaceAll(INNER_QUOTE, "'") ?? back ?? '';
   return double.replaceAll(/\\[^]/g, (pair) => ESCAPES[pair] ?? pair);
 }
 

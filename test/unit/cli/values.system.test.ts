@@ -310,12 +310,10 @@ describe('a reference inside a value of a file of variables', () => {
     expect(variablesOf('shop')).toEqual({ DB: 'a', URL: 'pg://${DB}' });
   });
 
-  it('names another way for a text that has a single quote', async () => {
+  it('shows how single quotes hold a text that has one itself', async () => {
     folder.write({ 'baton.yaml': `${SHOP}envFile: vars`, vars: 'DB=a\nURL="it\'s:$DB"' });
-    expect(await refused('deploy')).toContain('literal text, pass --env URL=TEXT');
-    await baton("deploy --env URL=it's:$DB");
-    expect(await refused('apply -f baton.yaml')).toContain('literal text, set URL under env');
-    folder.write({ 'baton.yaml': `${SHOP}envFile: vars\nenv:\n  URL: it's:$DB` });
+    expect(await refused('deploy')).toContain(String.raw`URL='TEXT' (with '\'' for each ' in it)`);
+    folder.write({ vars: "DB=a\nURL='it'\\''s:$DB'" });
     await baton('apply -f baton.yaml');
     expect(variablesOf('shop')).toEqual({ DB: 'a', URL: "it's:$DB" });
   });

@@ -108,7 +108,7 @@ it.each(['null\n', 'undefined', 'None\r\n', '***', '${TOKEN}\n', '$TOKEN', '${{ 
   },
 );
 
-it.each(['nullable', 'none', '**', 'pa$REGION', 'Hi ${KEY}', '$2b$10$abc'])(
+it.each(['nullable', 'none', '**', '****', 'pa$REGION', 'Hi ${KEY}', '$2b$10$abc'])(
   'the single secret %j passes',
   async (text) => expect(await read('KEY', { fromFile: fileWith(text) })).toHaveLength(1),
 );
@@ -143,13 +143,13 @@ it.each([
   await expect(read(undefined, { fromEnvFile: fileWith(text) })).resolves.toBeDefined();
 });
 
-it('a literal text with a single quote is sent to standard input, because no quotes hold it', async () => {
-  await expect(read(undefined, { fromEnvFile: fileWith('A="it\'s $REGION"') })).rejects.toMatchObject({
-    hint: expect.stringMatching(
-      /literal text, remove the line, and pass the text to baton secret set shop A$/,
-    ),
-  });
-  expect(await read('A', { fromFile: fileWith("it's $REGION") })).toHaveLength(1);
+it('a placeholder with a single quote in it is stored by following the hint', async () => {
+  const text = "${GREETING:-it's me}";
+  const hint = expect.stringContaining(String.raw`KEY='TEXT' (with '\'' for each ' in it)`);
+  await expect(read('KEY', { fromFile: fileWith(text) })).rejects.toMatchObject({ hint });
+  await expect(read(undefined, { fromEnvFile: fileWith(`KEY="${text}"`) })).rejects.toMatchObject({ hint });
+  const fromEnvFile = fileWith(`KEY='${text.replaceAll("'", String.raw`'\''`)}'`);
+  expect(await read(undefined, { fromEnvFile })).toMatchObject([{ value: Buffer.from(text) }]);
 });
 
 it.each([
