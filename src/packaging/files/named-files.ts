@@ -41,6 +41,8 @@ export class NamedFiles {
   readonly aliases: Map<string, string> = new Map();
   /** The Node packages that code outside a bundle imports, by the directory of that code. */
   readonly imports: Map<string, Set<string>> = new Map();
+  /** The files that each module outside a bundle imports by a relative path. */
+  readonly importedFiles: Map<string, string[]> = new Map();
   /** The short string literals of the scanned files, except those in Python. */
   readonly texts: Set<string> = new Set();
   /** The paths that exist, but outside the project. */
@@ -171,7 +173,9 @@ export class NamedFiles {
       const found = [path, path.replace(/\.js$/, ''), `${path}.json`]
         .map(findModule)
         .find((one) => one !== undefined);
-      if (found !== undefined) this.#need(relative(directory, found), directory, directory);
+      if (found === undefined) return;
+      this.importedFiles.set(file, [...(this.importedFiles.get(file) ?? []), found]);
+      this.#need(relative(directory, found), directory, directory);
     } else if (!isBuiltin(name)) {
       const [own] = PACKAGE_NAME.exec(name) ?? [];
       if (own !== undefined)
