@@ -54,6 +54,11 @@ export class ModuleSyntax {
     return this.#declared.length > 0 ? this.#declared : this.#collect(commonJsExports);
   }
 
+  /** Undefined if the code does not parse. */
+  get tree(): Program | undefined {
+    return treeOf(this.#code);
+  }
+
   get mayExportHandler(): boolean {
     return this.exports.some((name) => name === UNKNOWN || HANDLER_NAMES.has(name));
   }
@@ -161,7 +166,7 @@ function defaultFunctionOf(tree: Program | undefined): FunctionNode | undefined 
 }
 
 /** The name of a variable, a property or a string, where the code gives it literally. */
-function nameOf(node: AnyNode | undefined): string | undefined {
+export function nameOf(node: AnyNode | undefined): string | undefined {
   if (node?.type === 'Identifier') return node.name;
   if (node?.type === 'Literal') return String(node.value);
   if (node?.type !== 'MemberExpression' && node?.type !== 'Property') return undefined;

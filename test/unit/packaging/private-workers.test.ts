@@ -1,8 +1,8 @@
 /** A Worker that has no public address at Cloudflare gets none from baton. */
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { OWN_PLATFORM } from '../../../src/os/machine.ts';
-import { plannedCode } from '../../../src/packaging/package-path.ts';
+import { plannedCode, type PathRequest } from '../../../src/packaging/package-path.ts';
 import { project } from './served.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -13,18 +13,25 @@ const toml = (lines: string): Files => ({ ...CODE, 'wrangler.toml': `main = "src
 const PRIVATE = toml('workers_dev = false');
 const withPackage = (manifest: object): Files => ({ ...PRIVATE, 'package.json': JSON.stringify(manifest) });
 
-async function reasonFor(files: Files, path = '.', wranglerEnv?: string): Promise<string | undefined> {
+function planned(
+  files: Files,
+  path = '.',
+  request: Partial<PathRequest> = {},
+): ReturnType<typeof plannedCode> {
   const workers = { platform: OWN_PLATFORM, node: process.versions.node, pythons: [] };
-  const { closedBecause } = await plannedCode({
+  return plannedCode({
     path: join(project(files), path),
-    wranglerEnv,
     origin: '',
     env: {},
     command: [],
     onLine: () => {},
     surroundings: () => Promise.resolve({ workers, variables: {}, secrets: [] }),
+    ...request,
   });
-  return closedBecause;
+}
+
+async function reasonFor(files: Files, path = '.', wranglerEnv?: string): Promise<string | undefined> {
+  return (await planned(files, path, { wranglerEnv })).closedBecause;
 }
 
 it.each<[string, Files, string?, string?]>([
@@ -85,4 +92,59 @@ it('needs a choice for an entry that is deployed alone only if the environments 
   await expect(reasonFor(files, 'src/index.js')).rejects.toThrow(/environments: live$/);
   expect(await reasonFor(files, 'src/index.js', 'live')).toContain('workers_dev = false');
   expect(await reasonFor(toml('env.test.vars.A = 1'), 'src/index.js')).toBeUndefined();
+});
+
+describe('cloudflare.config.ts', () => {
+  const exporting = (config: string): Files => ({
+    ...CODE,
+    'cloudflare.config.ts': `import { bindings, defineConfig, triggers } from 'cf/config';
+      import * as entrypoint from './src/index.js' with { type: 'cf-worker' };
+      export default defineConfig(${config});`,
+  });
+  const worker = (keys: string): Files => exporting(`{ worker: { name: 'a', entrypoint, ${keys} } }`);
+
+  it.each<[Files, string?]>([
+    [worker('workersDev: false')],
+    [worker('workersDev: false'), 'src/index.js'],
+    [worker(`'workersDev': { url: false }, domains: []`)],
+    [worker(`workersDev: false as const, triggers: [triggers.scheduled({ schedule: '0 * * * *' })]`)],
+    [exporting(`() => ({ worker: { entrypoint: 'src/index.js', workersDev: false } })`), 'src'],
+  ])('keeps a Worker without an address private: %#', async (files, path) => {
+    expect(await planned(files, path)).toMatchObject({
+      closedBecause: expect.stringMatching(/config\.ts turns workersDev off and has no route$/),
+      isPrivate: true,
+    });
+  });
+
+  it.each<[Files, string?]>([
+    [worker('workersDev: process.env.OPEN === "1"')],
+    [worker('...shared')],
+    [worker('[key]: false')],
+    [worker('workersDev: false, triggers: all')],
+    [worker('access: { dev: { aud: "a" } }')],
+    [exporting('shared'), 'src/index.js'],
+    [exporting('{ worker: ')],
+  ])('closes a new function if only running the file would show its address: %#', async (files, path) => {
+    expect(await planned(files, path)).toMatchObject({
+      closedBecause: expect.stringMatching(/^baton cannot tell from /),
+      isPrivate: false,
+    });
+  });
+
+  it.each<[Files, string?]>([
+    [worker('env: { /* DB: bindings.d1() */ MODE: bindings.text("a") }, // workersDev: false\n')],
+    [worker('workersDev: true')],
+    [worker('workersDev: false, domains: ["a.test"]')],
+    [worker('workersDev: false, triggers: [triggers.fetch({ pattern: "a.test/*" })]')],
+    [{ ...worker('workersDev: false'), 'other.js': 'export default () => "";' }, 'other.js'],
+    [{ ...exporting('shared'), ...PAGE }, 'public'],
+  ])('leaves a Worker with an address, and other code, public: %#', async (files, path) => {
+    expect(await reasonFor(files, path)).toBeUndefined();
+  });
+
+  it('refuses bindings by name, unless the kind is stated', async () => {
+    const files = worker('env: { CART: bindings.kv(), KEY: bindings.secret(), DB: bindings.d1({}) }');
+    await expect(planned(files)).rejects.toThrow(/baton lacks these bindings: CART \(kv\), DB \(d1\)$/);
+    await expect(planned(files, '.', { kind: 'module' })).resolves.toBeDefined();
+  });
 });
