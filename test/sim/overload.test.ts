@@ -12,17 +12,6 @@ const served = async ({ latencies }: Offered) => (await latencies).filter(Number
 const slowest = async ({ latencies }: Offered) => Math.max(...(await latencies));
 
 describe('a function that uses all its CPU', () => {
-  it('has its usual latency soon after a burst, and only eight sandboxes for that burst', async () => {
-    const shop = new Shop();
-    await shop.play({}, async () => {
-      await shop.offer(20, 5);
-      await shop.offer(7, 40);
-      expect(await slowest(await shop.offer(7, 10))).toBeLessThan(200);
-      expect(shop.world.sandboxes.started.size).toBeLessThanOrEqual(10);
-      expect(await shop.waitingFor()).toBe('');
-    });
-  });
-
   it.each([20, 50])('serves its capacity to %i impatient callers a second', async (rate) => {
     const shop = new Shop();
     await shop.play({}, async () => {

@@ -7,6 +7,7 @@
 import type { DescribedExit } from '../../src/core/model/messages/exit.ts';
 import { DEFAULT_CPU_MILLIS, DEFAULT_MEMORY_MIB } from '../../src/core/model/functions/resources.ts';
 import { isSet } from '../../src/core/model/functions/set-keys.ts';
+import { micros } from '../../src/core/timing/cold-start.ts';
 import { CpuWeights, type Weight } from '../../src/core/worker/cpu-weights.ts';
 import type { Reading } from '../../src/core/worker/types.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -154,11 +155,13 @@ export class SharedCpuDriver extends SimulatedDriver {
         : undefined;
       const weight = this.#weights.add(sandbox, request.name, cpuMillis);
       this.#cpu.weigh([{ jail: sandbox, weight }]);
+      const beganMs = this.#clock.now();
       await Promise.race([killed, this.#cpu.compute(sandbox, loadMs)]);
+      const load = { name: 'load', micros: micros(this.#clock.now() - beganMs) };
       const started = await super.start(request);
       this.#gate.addServing(request, () => Number(this.#cpu.isComputing(sandbox)));
       this.#onEnd.set(sandbox, () => this.#gate.removeServing(request));
-      return started;
+      return { ...started, stages: [load, ...started.stages] };
     } finally {
       this.#gate.leave(request);
     }

@@ -113,6 +113,7 @@ export class Revisions<T> {
       // A mean may round to 0, but a worker that stops must learn of every running asynchronous call.
       const inFlight = Math.max(mean, Math.min(1, state.callsInFlight));
       const queued = state.queue.length;
+      if (restart) state.mix?.review(state.dispatched, nowMs);
       if (inFlight > 0 || queued > 0) loads.push(reportedLoad(state, inFlight, nowMs));
       if (restart && queued === 0 && state.load.idle) {
         this.#active.delete(state);

@@ -19,8 +19,9 @@
  *        callers wait. If they all give up, the scale falls to one sandbox for each core (long-requests.ts).
  *   CL5  When the limit ends, its postponed starts are canceled and its past load is forgotten, as at the end
  *        of any queue (queue-end.ts). That load showed a lack of CPU, and not of sandboxes.
- *   CL6  When an overload begins, in which many callers give up (cpu-use.ts), the optional starts on
- *        saturated workers are canceled, even those that have begun.
+ *   CL6  In an overload, no request gains from a start on a saturated worker (cpu-use.ts). The optional
+ *        starts that were ordered before it are canceled, even those that have begun. When it ends, those
+ *        that it holds back are ordered anew.
  */
 import { fits, type FitRequest } from '../../placement/filter.ts';
 import {
@@ -35,6 +36,7 @@ import { avoidedBy } from '../placing/avoidance.ts';
 import { place, placeNext } from '../placing/placing.ts';
 import { spreadOf } from '../placing/spreading.ts';
 import { scaleOf } from '../sandboxes/counts.ts';
+import { longestWaitMs } from '../sandboxes/exit-time.ts';
 import { withdraw } from '../sandboxes/withdrawal.ts';
 import type { LeaderState } from '../state.ts';
 import { isComputing, isOverloaded, workersWithFreeCore } from './cpu-use.ts';
@@ -76,7 +78,6 @@ export function notePostponed(s: LeaderState, start: Placed, cores: number): voi
   const limit: CpuLimit = s.scaling.cpuLimits.get(node.id) ?? {
     workers: new Map(),
     longRequests: new LongRequests(node, s.nowMs),
-    wasOverloaded: false,
   };
   edit(limit).workers.set(start.worker, { cores, start, seenMs: s.nowMs });
   edit(s.scaling).cpuLimits.set(node.id, limit);
@@ -99,7 +100,7 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
   const postponed = [...node.placed].filter(isPostponed);
   const { ready, starting } = scaleOf(s, node);
   const running = ready + starting - postponed.length;
-  limit.longRequests.review(node, coresOf(limit), s.nowMs);
+  limit.longRequests.review(node, coresOf(limit), longestWaitMs(s, node), s.nowMs);
   // While long requests run, the limit stays even without a queue. It holds `longRequests.floor`, the scale
   // up to which no start is postponed, so a cheap request that comes next still gets a sandbox.
   const isLong = limit.longRequests.isStalled && isComputing(node);
@@ -119,25 +120,27 @@ export function reviewCpuLimit(s: LeaderState, node: RevisionNode, isMoving: boo
     !isOver && !isInterrupted && !freeWorkers(s, node, limit).some((one) => fits(one, request));
   for (const placed of postponed)
     if (!keepsOne || placed !== limit.workers.get(placed.worker)?.start) cancel(s, placed);
-  if (!isMoving) cancelStartsAtOverload(s, node, limit);
+  if (!isMoving) cancelOutdatedStarts(s, node, limit);
   if (!isOver || isLong) return;
   edit(s.scaling).cpuLimits.delete(node.id);
   forgetQueue(s, node, ready);
 }
 
 /**
- * Cancels the starts that only the load asked for when an overload begins (CL6). A start that shares its
- * cores with the requests takes many seconds, and callers fail for the CPU that it uses.
+ * Cancels the optional starts that were ordered before an overload began or ended (CL6), because a worker
+ * learns of it only with a start. One that shares its cores with the requests takes many seconds, and callers
+ * wait for the CPU that it uses.
  */
-function cancelStartsAtOverload(s: LeaderState, node: RevisionNode, limit: CpuLimit): void {
-  const { wasOverloaded } = limit;
-  edit(limit).wasOverloaded = isOverloaded(s, node);
-  if (wasOverloaded || !limit.wasOverloaded) return;
+function cancelOutdatedStarts(s: LeaderState, node: RevisionNode, limit: CpuLimit): void {
+  const isOverloadedNow = isOverloaded(s, node);
   // Workers allow one sandbox more than cores, which fills the gaps between requests. Below that scale, a
   // canceled start would only begin again.
-  if (scaleOf(s, node).ready < Math.max(requiredScale(s, node), coresOf(limit) + 1)) return;
-  for (const start of [...node.placed].filter(isStarting))
-    if (start.isOptional && limit.workers.has(start.worker)) cancel(s, start);
+  const isEnough = scaleOf(s, node).ready >= Math.max(requiredScale(s, node), coresOf(limit) + 1);
+  for (const start of [...node.placed].filter(isStarting)) {
+    const isOutdated = start.isOptional && start.isOverloaded !== isOverloadedNow;
+    if (!isOutdated || !limit.workers.has(start.worker)) continue;
+    if (isOverloadedNow ? isEnough : isPostponed(start)) cancel(s, start);
+  }
 }
 
 /** The workers that could run the revision, and are not saturated. They may be full. */

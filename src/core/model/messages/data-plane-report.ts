@@ -35,6 +35,11 @@ export interface RevisionLoad {
   readonly waitedMs?: number | undefined;
   /** The number of synchronous streams that have been open for a second, if there are any. */
   readonly streams?: number | undefined;
+  /**
+   * The percentage of cheap requests (dispatch/request-mix.ts), if some have lately been queued for a
+   * concurrency limit.
+   */
+  readonly cheapPct?: number | undefined;
 }
 
 /**

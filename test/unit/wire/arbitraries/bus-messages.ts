@@ -103,6 +103,7 @@ const load: Arbitrary<RevisionLoad> = fc.oneof(
   fc.record({ revision, inFlight: uint32, queued: uint32 }),
   fc.record({ revision, inFlight: uint32, queued: uint32, calls: uint32, queuedCalls: uint32 }),
   fc.record({ revision, inFlight: uint32, queued: uint32, waitedMs: uint32, streams: uint32 }),
+  fc.record({ revision, inFlight: uint32, queued: uint32, cheapPct: uint32 }),
 );
 
 const times: Arbitrary<RevisionTimes> = fc.record({
