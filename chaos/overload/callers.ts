@@ -1,6 +1,6 @@
 /**
- * Callers who give up. They use the data planes in turn, so some requests reach a function's owner through
- * another data plane.
+ * Callers who give up after their patience. They use the data planes in turn, so some requests reach a
+ * function's owner through another data plane.
  */
 import { failureOf } from '../../cluster/testbed/caller.ts';
 import { Load, poissonArrivals, type Sample, type Send } from '../../cluster/testbed/load.ts';
@@ -8,7 +8,12 @@ import type { Prng } from '../../src/lib/prng.ts';
 import type { Play } from '../play.ts';
 import { MixedCaller } from '../workloads/mixed-caller.ts';
 
-const PATIENCE_MS = 5_000;
+export interface Habits {
+  readonly patienceMs: number;
+  readonly tries: number;
+}
+
+export const IMPATIENT: Habits = { patienceMs: 5_000, tries: 1 };
 /** Callers who leave in batches would give the requests behind them time to succeed. */
 const PRECISION_MS = 10;
 
@@ -33,19 +38,19 @@ export class Callers {
   }
 
   /** Callers arrive at random times from now on, independent of responses. */
-  arrive(name: string, perSecond: number, forMs: number, tries: number): void {
+  arrive(name: string, perSecond: number, forMs: number, habits: Habits): void {
     const arrivalsMs = poissonArrivals(this.#random, perSecond, Math.round((perSecond * forMs) / 1_000));
-    this.#load(name, tries).openLoop((n) => arrivalsMs[n]);
+    this.#load(name, habits).openLoop((n) => arrivalsMs[n]);
   }
 
   /** Keeps this many requests open until {@link stop}. */
   keepBusy(name: string, requests: number): void {
-    this.#load(name, 1).closedLoop(requests);
+    this.#load(name, IMPATIENT).closedLoop(requests);
   }
 
-  #load(name: string, tries: number): Load {
+  #load(name: string, habits: Habits): Load {
     const { chronicle } = this.#play;
-    const send: Send = (turn, onEnd) => this.#send(name, turn, tries, onEnd);
+    const send: Send = (turn, onEnd) => this.#send(name, turn, habits, onEnd);
     const load = new Load(
       send,
       (sample) => this.samples.push(sample),
@@ -55,11 +60,12 @@ export class Callers {
     return load;
   }
 
-  #send(name: string, turn: number, tries: number, onEnd: (failure: string) => void): void {
+  #send(name: string, turn: number, { patienceMs, tries }: Habits, onEnd: (failure: string) => void): void {
     this.offeredMs.push(this.#play.chronicle.now());
-    this.#connections.get(turn, `/function/${name}`, PATIENCE_MS, (answer) => {
+    this.#connections.get(turn, `/function/${name}`, patienceMs, (answer) => {
       const failure = failureOf(answer);
-      if (failure !== '' && tries > 1) return this.#send(name, turn + 1, tries - 1, onEnd);
+      if (failure !== '' && tries > 1)
+        return this.#send(name, turn + 1, { patienceMs, tries: tries - 1 }, onEnd);
       if (failure === '') this.bodies.add(answer.body);
       onEnd(failure);
     });

@@ -10,7 +10,7 @@ import type { RecordedSandbox } from '../histories/worker-record.ts';
 import type { Play } from '../play.ts';
 import { sandboxesOf } from '../views.ts';
 
-/** CPU time of a request, and of the handler's module. */
+/** CPU time of a request, and of the handler's module. The variable `LOAD_MS` sets that of any start. */
 const WORK_MS = 50;
 const LOAD_MS = 300;
 const DRAIN_MS = 3_000;
@@ -24,7 +24,7 @@ function spin(ms) {
   const beganMs = usedMs();
   while (usedMs() - beganMs < ms);
 }
-spin(${LOAD_MS});
+spin(Number(process.env.LOAD_MS ?? ${LOAD_MS}));
 export default (_request, env) => {
   spin(${WORK_MS});
   return new Response(env.BATON_SANDBOX);
@@ -36,20 +36,26 @@ from flask import Flask
 
 app = Flask(__name__)
 
+def spin(ms):
+    began = time.process_time()
+    while time.process_time() - began < ms / 1000:
+        pass
+
+spin(int(os.environ.get("LOAD_MS", 0)))
+
 @app.route("/")
 def compute():
-    began = time.process_time()
-    while time.process_time() - began < ${WORK_MS / 1_000}:
-        pass
+    spin(${WORK_MS})
     return os.environ["BATON_SANDBOX"]
 `;
 
 /** Functions that compute, and respond with the id of their sandbox. */
 export type Kind = 'handler' | 'flask' | 'unlimited';
 
-interface Keys {
+export interface Keys {
   readonly min: number;
   readonly max?: number;
+  readonly env?: Readonly<Record<string, string>>;
   readonly selector?: Readonly<Record<string, string>>;
 }
 

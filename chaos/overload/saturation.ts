@@ -2,28 +2,56 @@
 import type { Play } from '../play.ts';
 import type { Span } from '../verifiers/neighbours.ts';
 import {
+  PATIENT_RECOVERY_MS,
+  patientRecoveryOf,
   RECOVERY_MS,
   recoveryOf,
   servedPerSecond,
   type Goodput,
+  type PatientRecovery,
   type Recovery,
 } from '../verifiers/overload.ts';
-import type { Callers } from './callers.ts';
-import { deleteFunction, deployCopy, type Kind } from './functions.ts';
+import { IMPATIENT, type Callers, type Habits } from './callers.ts';
+import { deleteFunction, deployCopy, type Keys, type Kind } from './functions.ts';
 
 /** One sandbox can use a host's whole quota, and a second one fills the gaps between its requests. */
 const FIXED = { scales: [1, 2], requests: 4, warmUpMs: 2_000, measuredMs: 10_000 } as const;
 /** No caller gives up during the warm-up, so it would flatter the result. */
 const OVERLOAD = { factors: [2, 5], warmUpMs: 5_000, measuredMs: 20_000 } as const;
-/** The factors are multiples of the capacity. */
-const BURST = {
+
+interface Burst {
+  readonly phase: string;
+  readonly keys: Keys;
+  readonly habits: Habits;
+  /** The factors are multiples of the capacity. */
+  readonly usualFactor: number;
+  readonly factor: number;
+  readonly beforeMs: number;
+  readonly lastsMs: number;
+  readonly afterMs: number;
+}
+
+const RETRIED: Burst = {
+  phase: 'burst',
+  keys: { min: 1 },
+  habits: { ...IMPATIENT, tries: 3 },
   usualFactor: 0.55,
   factor: 2.8,
   beforeMs: 5_000,
   lastsMs: 10_000,
-  measuredMs: 20_000,
-  tries: 3,
-} as const;
+  afterMs: RECOVERY_MS + 20_000,
+};
+/** A start costs as much as 30 requests. Nobody leaves, so only spare CPU shortens the queue. */
+const PATIENT: Burst = {
+  phase: 'patient',
+  keys: { min: 1, env: { LOAD_MS: '1500' } },
+  habits: { patienceMs: 60_000, tries: 1 },
+  usualFactor: 0.6,
+  factor: 2,
+  beforeMs: 2_000,
+  lastsMs: 5_000,
+  afterMs: PATIENT_RECOVERY_MS + 10_000,
+};
 
 export interface Subject {
   readonly kind: Kind;
@@ -38,6 +66,7 @@ export const capacityOf = ({ fixedRates }: Subject): number => Math.max(0, ...Ob
 export class Saturation {
   readonly goodput: Goodput[] = [];
   readonly recovery: Recovery[] = [];
+  readonly patientRecovery: PatientRecovery[] = [];
   /** Sandboxes that were stopped while the load needed them. */
   readonly stopped: string[] = [];
   readonly #play: Play;
@@ -64,7 +93,7 @@ export class Saturation {
   async overload(): Promise<void> {
     await this.#deploy('overload', { min: 1 });
     for (const factor of OVERLOAD.factors) {
-      this.#offer('overload', factor, OVERLOAD.warmUpMs + OVERLOAD.measuredMs, 1);
+      this.#offer('overload', factor, OVERLOAD.warmUpMs + OVERLOAD.measuredMs, IMPATIENT);
       const span = await this.#measure(`${factor} × capacity`, OVERLOAD);
       for (const subject of this.#subjects)
         this.goodput.push({
@@ -79,35 +108,47 @@ export class Saturation {
   }
 
   /** @param atPeak runs at the end of the burst */
-  async burst(atPeak: () => void): Promise<void> {
-    const { stage } = this.#play;
-    const { usualFactor, factor, beforeMs, lastsMs, measuredMs, tries } = BURST;
-    await this.#deploy('burst', { min: 1 });
-    this.#offer('burst', usualFactor, beforeMs, tries);
-    await stage.pause(beforeMs);
-    this.#offer('burst', factor, lastsMs, tries);
-    const { toMs } = await this.#measure('burst', { warmUpMs: 0, measuredMs: lastsMs });
-    atPeak();
-    this.#play.say('after the burst');
-    this.#offer('burst', usualFactor, RECOVERY_MS + measuredMs, tries);
-    await stage.pause(RECOVERY_MS + measuredMs);
-    await this.#end('burst');
+  async retriedBurst(atPeak: () => void): Promise<void> {
+    const endMs = await this.#burst(RETRIED, atPeak);
     for (const { kind, callers } of this.#subjects)
-      this.recovery.push(recoveryOf(kind, callers.samples, toMs));
+      this.recovery.push(recoveryOf(kind, callers.samples, endMs));
   }
 
-  async #deploy(phase: string, scale: { readonly min: number; readonly max?: number }): Promise<void> {
+  async patientBurst(): Promise<void> {
+    const endMs = await this.#burst(PATIENT);
+    for (const { kind, callers } of this.#subjects)
+      this.patientRecovery.push(patientRecoveryOf(kind, callers.samples, endMs));
+  }
+
+  /** @returns when the load fell again */
+  async #burst(burst: Burst, atPeak?: () => void): Promise<number> {
+    const { stage } = this.#play;
+    const { phase, keys, habits, usualFactor, factor, beforeMs, lastsMs, afterMs } = burst;
+    await this.#deploy(phase, keys);
+    this.#offer(phase, usualFactor, beforeMs, habits);
+    await stage.pause(beforeMs);
+    this.#offer(phase, factor, lastsMs, habits);
+    const { toMs } = await this.#measure(phase, { warmUpMs: 0, measuredMs: lastsMs });
+    atPeak?.();
+    this.#play.say('after the burst');
+    this.#offer(phase, usualFactor, afterMs, habits);
+    await stage.pause(afterMs);
+    await this.#end(phase);
+    return toMs;
+  }
+
+  async #deploy(phase: string, keys: Keys): Promise<void> {
     this.#play.say(`starting the functions of the phase ${phase}`);
     await Promise.all(
       this.#subjects.map(({ kind, host }) =>
-        deployCopy(this.#play, kind, `${kind}-${phase}`, { selector: { host }, ...scale }),
+        deployCopy(this.#play, kind, `${kind}-${phase}`, { selector: { host }, ...keys }),
       ),
     );
   }
 
-  #offer(phase: string, factor: number, forMs: number, tries: number): void {
+  #offer(phase: string, factor: number, forMs: number, habits: Habits): void {
     for (const subject of this.#subjects)
-      subject.callers.arrive(`${subject.kind}-${phase}`, factor * capacityOf(subject), forMs, tries);
+      subject.callers.arrive(`${subject.kind}-${phase}`, factor * capacityOf(subject), forMs, habits);
   }
 
   /** Waits while a load runs, and records it as a fault. @returns the time after the warm-up */

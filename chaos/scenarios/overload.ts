@@ -14,20 +14,23 @@
  *   limited    under that load, each host reaches its quota at least half of the time
  *   recovery   the load is 0.55 times the capacity, and 2.8 times for 10 s, and callers try three times. Each
  *              function serves 99 % of the callers who arrive 40 to 60 s after the burst
+ *   patient    the load is 0.6 times the capacity, and twice for 5 s. Callers wait for a minute, and a start
+ *              computes for 1.5 s. Those who arrive 45 to 55 s after the burst have a median latency of at
+ *              most 2 s
  *   idle       twelve callers saturate one host, and a second one is idle, or is uncordoned later. The second
  *              host responds within 5 s
  *   waiting    ten callers call a function that only waits. It has ten sandboxes within 1.25 times the time
  *              that `min: 10` takes on another host, plus a second
  *   ledger     on each host, a neighbour gets a request a second, and another starts at the burst's peak. No
  *              neighbour loses a request
- *   kept       each sandbox that is ready at the start of a fixed scale, an overload or the burst is still
+ *   kept       each sandbox that is ready at the start of a fixed scale, an overload or a burst is still
  *              ready at its end
  *   blameless  no host is avoided or lost, and no sandbox fails
  *   watchdog   no process is restarted
  *   faults     there is no election
  *
  * The run draws the offered and the served rates in `chaos-overload-SEED-rates.svg`, and in the report. It
- * takes about five minutes, and ignores the flags for its length. It needs root, jails, and Python with pip
+ * takes about six minutes, and ignores the flags for its length. It needs root, jails, and Python with pip
  * and a package index. It has run only with cgroup v1.
  */
 import { watchedMembers } from '../../src/hosting/local/watched.ts';
@@ -47,6 +50,7 @@ import {
   judgeEvents,
   judgeGoodput,
   judgeIdleHost,
+  judgePatientRecovery,
   judgeRecovery,
   judgeScaling,
   MISJUDGEMENTS,
@@ -59,13 +63,13 @@ import { all, verdict, type Verdict } from '../verifiers/verdict.ts';
 import { judgeWatchdog } from '../verifiers/watchdog.ts';
 
 const KINDS: readonly Kind[] = ['handler', 'flask', 'unlimited'];
-/** Two fixed scales, two overloads, the burst, and twice the idle host. */
-const LOADS = 7;
+/** Two fixed scales, two overloads, two bursts, and twice the idle host. */
+const LOADS = 8;
 const TIMEOUT_MS = 60_000;
 
 export const overload: Scenario = {
   name: 'overload',
-  about: 'functions get up to five times their capacity on hosts with little CPU, and callers give up',
+  about: 'functions get up to five times their capacity on small hosts, and callers give up or wait',
   plan: { dataPlanes: 2, workers: KINDS.length, isolation: 'jail' },
   prepare: async () => new CpuLimit('trial', HOST_CORES).remove(),
   async play(world) {
@@ -155,8 +159,9 @@ class Run {
       async () => this.#scaling.push(await scaleWaitingFunction(play)),
       () => saturation.measureCapacity(),
       async () => this.#limited.push(await this.#hosts.judgeSaturation(() => saturation.overload())),
-      () => saturation.burst(() => play.cold.burst(cold, 1)),
+      () => saturation.retriedBurst(() => play.cold.burst(cold, 1)),
       () => Promise.all(cold.map((name) => deleteFunction(play, name))),
+      () => saturation.patientBurst(),
       async () => this.#idleHost.push(await reachIdleHost(play, handler.callers, 'load')),
       async () => this.#idleHost.push(await reachIdleHost(play, handler.callers, 'uncordon')),
     ];
@@ -178,7 +183,7 @@ class Run {
   }
 
   async #judge(): Promise<ScenarioResult> {
-    const { goodput, recovery, stopped } = this.#saturation;
+    const { goodput, recovery, patientRecovery, stopped } = this.#saturation;
     const fixedRates = Object.fromEntries(this.#subjects.map((one) => [one.kind, one.fixedRates]));
     const result = await judge(this.#play, {
       faults: LOADS,
@@ -187,6 +192,7 @@ class Run {
       verdicts: () => ({
         goodput: judgeGoodput(goodput),
         recovery: judgeRecovery(recovery),
+        patient: judgePatientRecovery(patientRecovery),
         idle: judgeIdleHost(this.#idleHost),
         waiting: judgeScaling(this.#scaling),
         blameless: judgeEvents(this.#events),
@@ -194,7 +200,14 @@ class Run {
         watchdog: judgeWatchdog(this.#restarted),
         limited: all(this.#limited),
       }),
-      figures: { fixedRates, goodput, recovery, idleHost: this.#idleHost, scaling: this.#scaling },
+      figures: {
+        fixedRates,
+        goodput,
+        recovery,
+        patientRecovery,
+        idleHost: this.#idleHost,
+        scaling: this.#scaling,
+      },
     });
     const rates = this.#subjects.map((subject) => ({
       name: subject.kind,

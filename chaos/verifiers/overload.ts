@@ -6,6 +6,9 @@ import { all, verdict, type Verdict } from './verdict.ts';
 const LEAST_GOODPUT = 0.8;
 export const RECOVERY_MS = 40_000;
 const LEAST_RECOVERED = 0.99;
+export const PATIENT_RECOVERY_MS = 45_000;
+/** The median leaves out the short queues of random arrivals. */
+const PATIENT_MEDIAN_MS = 2_000;
 const IDLE_HOST_MS = 5_000;
 /** The autoscaler first needs a report of the load, and two hosts are never equally fast. */
 const SCALING = { factor: 1.25, ms: 1_000 } as const;
@@ -43,6 +46,15 @@ export interface Recovery {
   readonly served: number;
 }
 
+export interface PatientRecovery {
+  readonly function: string;
+  /**
+   * The median latency of the callers who arrived {@link PATIENT_RECOVERY_MS} after the burst, or later. A
+   * failure counts as infinite.
+   */
+  readonly medianMs: number;
+}
+
 export interface IdleHost {
   /** The time counts from this event. */
   readonly after: string;
@@ -73,6 +85,18 @@ export function recoveryOf(name: string, samples: readonly Sample[], burstEndMs:
   return { function: name, callers: late.length, served: successesMs(late).length };
 }
 
+export function patientRecoveryOf(
+  name: string,
+  samples: readonly Sample[],
+  burstEndMs: number,
+): PatientRecovery {
+  const latencies = samples
+    .filter(({ dueMs }) => dueMs >= burstEndMs + PATIENT_RECOVERY_MS)
+    .map(({ ms, failure }) => (failure === '' ? ms : Infinity))
+    .sort((a, b) => a - b);
+  return { function: name, medianMs: Math.round(latencies[latencies.length >> 1] ?? Infinity) };
+}
+
 /** Without a concurrency limit, requests queue inside the sandbox, so that figure is only reported. */
 export function judgeGoodput(rows: readonly Goodput[]): Verdict {
   return all(
@@ -91,6 +115,17 @@ export function judgeRecovery(rows: readonly Recovery[]): Verdict {
     rows.map(({ function: name, callers, served }) => ({
       ok: served / callers >= LEAST_RECOVERED,
       what: `${name} served ${served} of ${callers} callers`,
+    })),
+  );
+}
+
+export function judgePatientRecovery(rows: readonly PatientRecovery[]): Verdict {
+  return all(
+    rows.map(({ function: name, medianMs }) => ({
+      ok: medianMs <= PATIENT_MEDIAN_MS,
+      what: Number.isFinite(medianMs)
+        ? `${name} responded in ${medianMs} ms`
+        : `most callers of ${name} failed`,
     })),
   );
 }

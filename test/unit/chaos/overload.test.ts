@@ -3,8 +3,10 @@ import {
   judgeEvents,
   judgeGoodput,
   judgeIdleHost,
+  judgePatientRecovery,
   judgeRecovery,
   judgeScaling,
+  patientRecoveryOf,
   RECOVERY_MS,
   recoveryOf,
   servedPerSecond,
@@ -41,6 +43,15 @@ it('99 % of the callers from 40 s after the burst on must succeed', () => {
   });
   expect(judge(gaveUp(50_000), gaveUp(60_000), ...successes).ok).toBe(false);
   expect(judge(served(20_000)).ok).toBe(false);
+});
+
+it('most patient callers from 45 s after the burst on must have a response within 2 s', () => {
+  const isOk = (...samples: Sample[]) => judgePatientRecovery([patientRecoveryOf('f', samples, 10_000)]).ok;
+  expect(isOk(served(54_999, 9_000), served(55_000, 9_000), served(56_000, 2_000), served(57_000))).toBe(
+    true,
+  );
+  expect(isOk(served(55_000, 2_001), { ...gaveUp(56_000), ms: 10 }, served(57_000))).toBe(false);
+  expect(isOk(served(20_000))).toBe(false);
 });
 
 /** The scenario's burst, on a simulated core that serves ten requests a second. */
@@ -91,6 +102,6 @@ it('an avoided host fails the run, and scaling does not', () => {
 });
 
 it('a phase that did not run fails', () => {
-  for (const judge of [judgeGoodput, judgeRecovery, judgeIdleHost, judgeScaling])
+  for (const judge of [judgeGoodput, judgeRecovery, judgePatientRecovery, judgeIdleHost, judgeScaling])
     expect(judge([])).toEqual({ ok: false, what: 'nothing was measured' });
 });
