@@ -3,7 +3,7 @@
  * which takes most of its time. Here the directory is new and links are made last, so nothing can be written
  * through one.
  */
-import { link, rm, symlink } from 'node:fs/promises';
+import { lchown, link, rm, symlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { Parser, type ReadEntry } from 'tar';
@@ -15,6 +15,8 @@ const MAX_RATIO = 1_100;
 /** tar decompresses each piece at once, so this bounds its memory. */
 const PIECE_BYTES = 32_768;
 export const BLOCK_BYTES = 4_096;
+/** Bounds the calls that wait for the thread pool. */
+const OWNED_AT_ONCE = 64;
 const ANY_MODE = 0o777;
 /** As in tar's `Unpack`. */
 const MAX_DEPTH = 1_024;
@@ -35,6 +37,7 @@ export interface UnpackedLimits {
 /**
  * No file is still being written when it ends.
  * @param directory empty, and used by nothing else meanwhile
+ * @param owner the user and group of the directory and all its entries. Undefined: those of this process
  * @returns about how much of the disk the files take
  * @throws BatonError `too-large`, `damaged`; the errors of tar and of the file system
  */
@@ -42,9 +45,12 @@ export async function extract(
   content: AsyncIterable<Uint8Array>,
   directory: string,
   limits: UnpackedLimits,
+  owner?: number,
 ): Promise<number> {
   const { directories, files, links, bytes } = await extractFiles(content, resolve(directory), limits, false);
   await makeLinks(links);
+  if (owner !== undefined)
+    await setOwners([...files.keys(), ...links.symbolic.keys(), ...directories.keys(), directory], owner);
   return diskBytes(bytes, files.size) + directories.size * BLOCK_BYTES;
 }
 
@@ -191,6 +197,11 @@ type Links = Readonly<Record<'hard' | 'symbolic', Map<string, string>>>;
 async function makeLinks({ hard, symbolic }: Links): Promise<void> {
   for (const [path, target] of hard) await replace(path, () => link(target, path));
   for (const [path, target] of symbolic) await replace(path, () => symlink(target, path));
+}
+
+async function setOwners(paths: readonly string[], owner: number): Promise<void> {
+  for (let at = 0; at < paths.length; at += OWNED_AT_ONCE)
+    await Promise.all(paths.slice(at, at + OWNED_AT_ONCE).map((path) => lchown(path, owner, owner)));
 }
 
 /** A link replaces a file, but never a directory. */

@@ -19,10 +19,21 @@ export class StoredArchives {
   readonly #store: ArtifactStore;
   readonly #source: ArtifactSource;
   readonly #limits: UnpackedLimits;
+  readonly #owner: number | undefined;
   readonly #sizes = new Map<Digest, number>();
 
-  /** @param prefix of the paths of unfinished trees */
-  constructor(prefix: string, store: ArtifactStore, source: ArtifactSource, limits: UnpackedLimits) {
+  /**
+   * @param prefix of the paths of unfinished trees
+   * @param owner the user and group of the unpacked files
+   */
+  constructor(
+    prefix: string,
+    store: ArtifactStore,
+    source: ArtifactSource,
+    limits: UnpackedLimits,
+    owner: number | undefined,
+  ) {
+    this.#owner = owner;
     this.#prefix = prefix;
     this.#store = store;
     this.#source = source;
@@ -92,7 +103,8 @@ export class StoredArchives {
   async #extract(digest: Digest, tree: string, progress: FetchProgress): Promise<number> {
     const beside = await mkdtemp(this.#prefix);
     try {
-      const bytes = await extract(progress.of('unpacking', this.#store.read(digest)), beside, this.#limits);
+      const content = progress.of('unpacking', this.#store.read(digest));
+      const bytes = await extract(content, beside, this.#limits, this.#owner);
       await rename(beside, tree);
       this.#sizes.set(digest, this.#store.bytesOf(digest));
       return bytes;

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -16,8 +16,27 @@ beforeEach(() => {
 });
 afterEach(() => folder.remove());
 
-const unpack = (archive: Buffer): Promise<number> =>
-  extract(Readable.from([archive]), folder.at('in'), { bytes: 1_000_000, files: 100 });
+const unpack = (archive: Buffer, owner?: number): Promise<number> =>
+  extract(Readable.from([archive]), folder.at('in'), { bytes: 1_000_000, files: 100 }, owner);
+
+it.runIf(process.getuid?.() === 0)(
+  'gives every entry to the owner, but not the target of a link',
+  async () => {
+    const entries: readonly Entry[] = [
+      ...Array.from({ length: 70 }, (_, n) => ({ path: `a/b/${n}` })),
+      { path: 'c/out', type: 'SymbolicLink', linkpath: folder.at('outside') },
+      { path: 'c/same', type: 'Link', linkpath: 'a/b/0' },
+    ];
+    await unpack(gzipSync(tarOf(entries)), 4_321);
+    const ownerOf = (name: string): string => {
+      const { uid, gid } = lstatSync(folder.at(name));
+      return `${uid}:${gid}`;
+    };
+    const names = ['.', ...readdirSync(folder.at('in'), { recursive: true, encoding: 'utf8' })];
+    expect(new Set(names.map((name) => ownerOf(`in/${name}`)))).toEqual(new Set(['4321:4321']));
+    expect(ownerOf('outside')).toBe('0:0');
+  },
+);
 
 it('keeps contents, times, executable bits and hard links, and the later of two files', async () => {
   const large = randomBytes(200_000);
