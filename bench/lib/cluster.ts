@@ -1,9 +1,11 @@
 /**
  * The testbed of a benchmark: closed at its end, with a client for the load and with registrations in bulk.
+ * Its workers keep a reserve of stem cells, as those of a host do by default.
  */
 import { join } from 'node:path';
 import type { MemberKind } from '../../src/hosting/local/members.ts';
 import { total } from '../../src/hosting/local/metrics.ts';
+import type { Command } from '../../src/hosting/processes.ts';
 import type { TopologyOptions } from '../../src/hosting/local/topology.ts';
 import { Caller } from '../../cluster/testbed/caller.ts';
 import {
@@ -12,10 +14,11 @@ import {
   type ClusterFiles,
   type TestbedOptions,
 } from '../../cluster/testbed/testbed.ts';
+import { MemoryCgroup } from '../../cluster/testbed/memory-limit.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import type { Replica } from '../../src/api/client/client.ts';
 import { BatonError } from '../../src/lib/errors.ts';
-import { sleep } from '../../src/lib/waiting.ts';
+import { holdsWithin, sleep } from '../../src/lib/waiting.ts';
 import type { Packaged } from '../../src/packaging/packaged.ts';
 import { ARTIFACT, ARTIFACT_DIGEST } from '../replica/registrations.ts';
 import { concurrently } from '../../cluster/testbed/concurrently.ts';
@@ -28,6 +31,7 @@ export const REQUEST_TIMEOUT_MS = 60_000;
 const TIMEOUT_MS = 120_000;
 const LIST_EVERY_MS = 200;
 const STABLE_MS = 1_000;
+const EMPTYING = { everyMs: 50, timeoutMs: 20_000 };
 
 /** The keys of a function that only simulated workers run. */
 export const STUB: { readonly artifact: string; readonly entry: string } = {
@@ -43,6 +47,8 @@ export interface ClusterPlan extends Partial<TopologyOptions>, Pick<TestbedOptio
   readonly preload?: string;
   /** How many data planes get requests. Default: all. */
   readonly calledDataPlanes?: number;
+  /** The memory of a host that all its processes and jails share. It needs root. Default: the machine's. */
+  readonly hostMiB?: number | undefined;
 }
 
 /** One process that simulates this many workers, whose sandboxes start at once. */
@@ -57,14 +63,18 @@ export class BenchCluster extends Testbed {
   readonly caller: Caller;
   readonly #program: string | undefined;
   readonly #preload: string | undefined;
+  readonly #host: MemoryCgroup | undefined;
   #functions = 0;
   #closing: Promise<void> | undefined;
 
   private constructor(
     files: ClusterFiles,
-    { keys, program, preload, calledDataPlanes, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
+    { keys, program, preload, calledDataPlanes, hostMiB, requestTimeoutMs = REQUEST_TIMEOUT_MS }: ClusterPlan,
   ) {
-    super(files, { keys, apiTimeoutMs: TIMEOUT_MS });
+    // A local cluster's files set the key, which switches the reserve off.
+    const worker = { stemCells: undefined, ...keys?.worker };
+    super(files, { keys: { ...keys, worker }, apiTimeoutMs: TIMEOUT_MS });
+    if (hostMiB !== undefined) this.#host = new MemoryCgroup(`baton-bench-${files.config.cluster}`, hostMiB);
     this.#program = program;
     this.#preload = preload;
     const urls = this.dataPlanes.slice(0, calledDataPlanes).map(({ url }) => url);
@@ -83,8 +93,13 @@ export class BenchCluster extends Testbed {
     return cluster;
   }
 
-  protected override prepare(...given: Parameters<Testbed['prepare']>): ReturnType<Testbed['prepare']> {
-    const command = super.prepare(...given);
+  protected override prepare(...given: Parameters<Testbed['prepare']>): Command {
+    const command = this.#ofRelease(super.prepare(...given));
+    const [file = '', ...args] = [...(this.#host?.prefix ?? []), command.file, ...command.args];
+    return { ...command, file, args };
+  }
+
+  #ofRelease(command: Command): Command {
     const roleAt = command.args.findIndex((word) => word.endsWith('/baton.js')) + 1;
     if (roleAt === 0) return command;
     const preload = this.#preload === undefined ? [] : [`--import=${this.#preload}`];
@@ -180,7 +195,14 @@ export class BenchCluster extends Testbed {
 
   override close(): Promise<void> {
     this.caller.close();
-    return (this.#closing ??= super.close());
+    return (this.#closing ??= super.close().finally(() => this.#removeHost()));
+  }
+
+  async #removeHost(): Promise<void> {
+    const host = this.#host;
+    if (host === undefined) return;
+    await holdsWithin(systemClock, () => host.isEmpty(), EMPTYING);
+    host.remove();
   }
 }
 

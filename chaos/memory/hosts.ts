@@ -5,7 +5,7 @@
 import { stop } from '../../src/hosting/local/local-cluster.ts';
 import { systemClock } from '../../src/os/clock.ts';
 import { holdsWithin } from '../../src/lib/waiting.ts';
-import { MemoryCgroup } from '../faults/memory-limit.ts';
+import { MemoryCgroup } from '../../cluster/testbed/memory-limit.ts';
 import type { MemorySample } from '../report/memory-svg.ts';
 import type { Stage } from '../stage.ts';
 

@@ -2,7 +2,7 @@
  * The phases of the scenario `memory`. Each deploys functions of its own, returns its verdict, and deletes
  * them.
  */
-import { kernelKills } from '../faults/memory-limit.ts';
+import { kernelKills } from '../../cluster/testbed/memory-limit.ts';
 import { killLeader } from '../faults/outages.ts';
 import type { Play } from '../play.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';

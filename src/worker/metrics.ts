@@ -4,6 +4,7 @@
  * comments, as lib/exposition.ts describes.
  */
 import type { SandboxState } from '../core/model/sandbox.ts';
+import type { SpareCells } from '../core/model/messages/memory-room.ts';
 import type { WorkerCapacity } from '../core/model/messages/worker-report.ts';
 import { family, type Sample } from '../lib/exposition.ts';
 import type { OutputFigures } from './output-keeper.ts';
@@ -18,6 +19,7 @@ export interface WorkerFigures extends OutputFigures {
   readonly states: readonly SandboxState[];
   readonly starts: Readonly<StartCounts>;
   readonly usedMiB: number;
+  readonly spareCells?: SpareCells | undefined;
   readonly capacity: WorkerCapacity;
   readonly isCordoned: boolean;
   readonly isConnected: boolean;
@@ -48,6 +50,18 @@ export function workerMetrics(workers: readonly WorkerFigures[]): string {
     gauge('memory_bytes', 'Memory in use by sandboxes', Math.round(MIB * sum(({ usedMiB }) => usedMiB))),
     /** The worker's `capacity.memoryMiB`. */
     gauge('memory_capacity_bytes', 'Memory for sandboxes', MIB * sum(({ capacity }) => capacity.memoryMiB)),
+    gauge(
+      /** Node processes in the worker's [reserve](../operate/hosts.md#the-reserve-of-stem-cells). */
+      'reserve_cells',
+      'Stem cells in the reserve',
+      sum(({ spareCells }) => spareCells?.count ?? 0),
+    ),
+    gauge(
+      /** Their estimated memory. The host counts it as used, but they end when it is needed. */
+      'reserve_bytes',
+      'Memory in use by the reserve of stem cells',
+      MIB * sum(({ spareCells }) => spareCells?.memoryMiB ?? 0),
+    ),
     gauge('cordoned', '1 while it accepts no new sandboxes', Number(workers.some((one) => one.isCordoned))),
     gauge('connected', '1 while it is connected to NATS', Number(workers.every((one) => one.isConnected))),
     gauge('term', 'Highest term seen', Math.max(0, ...workers.map(({ term }) => term))),

@@ -17,7 +17,7 @@ import { textOf } from '../../src/os/kernel-files.ts';
 import { examineHost } from '../../src/sandbox/jail/checks/host.ts';
 import { filesIn } from '../../src/tls/files.ts';
 import { TestHosts, type TestHost } from '../setup/hosts.ts';
-import { MemoryCgroup } from '../../chaos/faults/memory-limit.ts';
+import { MemoryCgroup } from '../../cluster/testbed/memory-limit.ts';
 import { anonymousMiBOf, canMakeSmallMachine, SmallDisk } from '../setup/small-machine.ts';
 import { until, type StatusView } from './harness.ts';
 

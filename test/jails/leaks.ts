@@ -1,9 +1,10 @@
 /**
- * `npm run test:leaks [-- --sandboxes 200 --clones 100 --rounds 10 --oci-runtime crun --json FILE]`: one
- * worker's driver starts so many jails and clones and ends them, again and again. Templates end before their
- * clones in every third round. In every second round it pauses them first, and resumes half; at its own end
- * it has paused ones too. Exit code 1: after a round it holds more than after its first two sandboxes, or
- * anything after its own end.
+ * `npm run test:leaks [-- --sandboxes 200 --clones 100 --rounds 10 --cells 128 --oci-runtime crun --json
+ * FILE]`: one worker's driver starts so many jails and clones and ends them, again and again. Templates end
+ * before their clones in every third round. In every second round it pauses them first, and resumes half; at
+ * its own end it has paused ones too. Exit code 1: after a round it holds more than after its first two
+ * sandboxes, or anything after its own end. A second driver then does the same with a full reserve of stem
+ * cells.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { count, flagsOf, resultFiles, runBench, writeJson } from '../../bench/lib/program.ts';
@@ -20,6 +21,7 @@ import {
   pauseAll,
   startMany,
 } from './holdings.ts';
+import { cycleReserve } from './reserve.ts';
 
 /**
  * A jail's port is in a network of its own, and only has to differ from those of other workers of this host.
@@ -31,6 +33,7 @@ await runBench('test:leaks', async ({ say, atEnd }) => {
     sandboxes: { type: 'string', default: '200' },
     clones: { type: 'string', default: '100' },
     rounds: { type: 'string', default: '10' },
+    cells: { type: 'string', default: '128' },
     'oci-runtime': { type: 'string', default: 'crun' },
     json: { type: 'string' },
   });
@@ -68,6 +71,12 @@ await runBench('test:leaks', async ({ say, atEnd }) => {
   await atRest(look);
   rows.push({ when: 'after the worker', ...look() });
   ok &&= isDeepStrictEqual(look(), NOTHING);
+  say('a reserve of stem cells');
+  const second = await makeBench({ stemCells: 2, hasReserve: true, ports: PORTS, jail });
+  atEnd(() => second.remove());
+  const reserve = await cycleReserve(second, count('cells', flags.cells));
+  rows.push(...reserve.rows);
+  ok &&= reserve.ok;
   process.stdout.write(
     table([['', ...Object.keys(before)], ...rows.map((row) => Object.values(row).map(String))]),
   );

@@ -5,6 +5,7 @@ import { counted, millis } from '../terminal/quantities.ts';
 import { FAILURE_KINDS, isUp, type Recent } from '../../api/client/health.ts';
 import { blocks, type Layout } from './layout.ts';
 import { roleColumns } from './processes.ts';
+import { reserveText } from './reserve.ts';
 
 export function workerSummary(
   layout: Layout,
@@ -42,6 +43,7 @@ export function workerSummary(
           ? []
           : [`${worker.usedMemoryMib} of ${worker.hostMemoryMib} MiB in use`],
       ],
+      ['Stem cell reserve', [reserveText(worker)]],
       ['Heartbeat', [ago(worker.heardMsAgo)]],
     ]),
     sandboxTable(layout, sandboxes, 'function'),

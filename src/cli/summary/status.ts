@@ -22,6 +22,7 @@ import {
 } from '../../api/client/health.ts';
 import { blocks, type Layout } from './layout.ts';
 import { processColumns, worstProcess } from './processes.ts';
+import { RESERVE_TITLE, reserveText } from './reserve.ts';
 import { VOLUME_COLUMNS } from './volumes.ts';
 
 const CAUSES: Readonly<Record<string, string>> = {
@@ -40,6 +41,7 @@ const USED_MEMORY: Column<Worker> = {
   title: 'HOST MEMORY USED',
   value: ({ usedMemoryMib, hostMemoryMib }) => hostMemoryMib && `${usedMemoryMib}/${hostMemoryMib}Mi`,
 };
+const RESERVE: Column<Worker> = { title: RESERVE_TITLE, value: reserveText };
 const VERSION: Column<Versioned> = { title: 'VERSION', value: ({ version }) => version || undefined };
 
 /** @param local undefined: a remote cluster */
@@ -92,6 +94,7 @@ export function statusSummary(
         { title: 'SANDBOXES', value: ({ sandboxes }) => sandboxes },
         { title: 'MEMORY', value: (one) => `${one.allocatedMemoryMib}/${one.memoryMib}Mi` },
         ...(status.workers.some(({ usedMemoryMib }) => usedMemoryMib !== undefined) ? [USED_MEMORY] : []),
+        ...(status.workers.some(reserveText) ? [RESERVE] : []),
         VERSION,
       ],
     ),

@@ -22,7 +22,7 @@ import type { MemoryRoom } from '../model/messages/memory-room.ts';
 import { unmeasuredMiB } from '../model/functions/memory.ts';
 import type { WorkerCapacity } from '../model/messages/worker-report.ts';
 import { roomOf } from './host-room.ts';
-import type { HostMemory, StartedTemplate } from './types.ts';
+import type { HostMemory, StartedTemplate, UnusedCapacity } from './types.ts';
 
 /** After this long, a paused sandbox has half its value (PC3). */
 const HALF_VALUE_MS = 60_000;
@@ -51,6 +51,11 @@ export interface Eviction {
 }
 
 const NONE: readonly Eviction[] = [];
+
+/** Returns the available memory below which paused sandboxes are evicted (PC4). */
+export function pauseReserveMiB({ totalMiB }: HostMemory): number {
+  return Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
+}
 
 export class PauseCache {
   /** The last reading of the host's memory, if the driver measures that. */
@@ -175,18 +180,20 @@ export class PauseCache {
     return expired;
   }
 
-  /**
-   * Evicts until the worker's capacity is enough for all sandboxes (PC2). A running one counts with its
-   * reservation, or with its use if that is higher.
-   */
+  /** A running sandbox counts with its reservation, or with its use if that is higher. */
+  get unusedCapacity(): UnusedCapacity {
+    let { memoryMiB } = this.#capacity;
+    for (const { create, usedMiB = 0 } of this.#running.values())
+      memoryMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
+    for (const paused of this.#paused.values()) memoryMiB -= sizeMiBOf(paused);
+    return { memoryMiB, sandboxes: this.#capacity.sandboxes - this.#running.size - this.#paused.size };
+  }
+
+  /** Evicts until the worker's capacity is enough for all sandboxes (PC2). */
   takeExcess(nowMs: number): readonly Eviction[] {
     if (!this.#mayBeOverfull || this.#paused.size === 0) return NONE;
     this.#mayBeOverfull = false;
-    const freeSlots = this.#capacity.sandboxes - this.#running.size - this.#paused.size;
-    let freeMiB = this.#capacity.memoryMiB;
-    for (const { create, usedMiB = 0 } of this.#running.values())
-      freeMiB -= Math.max(create.spec.resources.memoryMiB, usedMiB);
-    for (const paused of this.#paused.values()) freeMiB -= sizeMiBOf(paused);
+    const { sandboxes: freeSlots, memoryMiB: freeMiB } = this.unusedCapacity;
     const candidates = this.host === undefined || freeSlots < 0 ? this.#paused : this.#unused();
     return this.#takeUntilFree(candidates, freeSlots, freeMiB, nowMs);
   }
@@ -197,8 +204,7 @@ export class PauseCache {
    */
   takeForHost(nowMs: number): readonly Eviction[] {
     if (this.host === undefined || this.#paused.size === 0) return NONE;
-    const { totalMiB, availableMiB } = this.host;
-    const besideReserveMiB = availableMiB - Math.max(limits.pauseReserveMiB, totalMiB * RESERVE_SHARE);
+    const besideReserveMiB = this.host.availableMiB - pauseReserveMiB(this.host);
     // The start queue runs only a few starts at a time, so the largest one needs room, and not all.
     const besideStartMiB = roomOf(this.host).freeMiB - Math.max(0, ...this.#booting.values());
     const freeMiB = Math.min(besideReserveMiB, besideStartMiB) + sum(this.#evicted.values());

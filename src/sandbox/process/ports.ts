@@ -85,6 +85,12 @@ export class PortCursor {
     });
   }
 
+  /** Counts the ports that are neither in use nor in quarantine. */
+  countFree(): number {
+    const nowMs = this.#clock.now();
+    return this.#barredUntil.values().reduce((free, untilMs) => free - Number(untilMs > nowMs), this.#size);
+  }
+
   /** Data planes may learn that this port leads to this sandbox. */
   announce(port: number, sandbox: SandboxId): void {
     const offset = port - this.range.from;

@@ -74,6 +74,7 @@ export interface Beginning {
 export interface BenchOptions {
   readonly directory?: string;
   readonly stemCells?: number;
+  readonly hasReserve?: boolean;
   readonly ports: { readonly from: number; readonly to: number };
   readonly startTimeoutMs?: number;
   /** Each start is a trial. */
@@ -91,6 +92,7 @@ export async function makeBench(options: BenchOptions): Promise<Bench> {
   const driverOptions = {
     directory: join(directory, 'worker'),
     stemCells: options.stemCells ?? 1,
+    hasReserve: options.hasReserve,
     ports: options.ports,
     host: options.host,
     listenHost: options.listenHost,

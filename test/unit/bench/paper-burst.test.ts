@@ -13,13 +13,15 @@ const calls = [
   call('rare', 2_000, 2_000),
   call('lost', 3_000, 30_000, '503 no-capacity'),
 ];
-const before = { release: 'before', calls, starts: 10, cpuMs: 2_000, cpuSplit: {} } as const;
+const memory = { reserve: { cells: 0, memoryMiB: 0 }, memoryMiB: { before: 400, peak: 900 } };
+const before = { release: 'before', calls, starts: 10, cpuMs: 2_000, cpuSplit: {}, ...memory } as const;
 const now = {
   release: 'now',
   calls: [call('busy', 1_000, 8_250)],
   starts: 8,
   cpuMs: 1_000,
   cpuSplit: {},
+  ...memory,
 } as const;
 
 it('counts the wait of a failed call, and a first response from the first call of its function', () => {

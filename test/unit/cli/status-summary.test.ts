@@ -299,11 +299,11 @@ describe('a problem', () => {
   });
 });
 
-it('shows the used memory of a worker’s host at a terminal, in a pipe and as JSON', async () => {
-  const memory = { usedMemoryMib: 700, hostMemoryMib: 4_096 };
+it('shows the used memory of a worker’s host, and its reserve of stem cells, at a terminal, in a pipe and as JSON', async () => {
+  const memory = { usedMemoryMib: 700, hostMemoryMib: 4_096, reserveCells: 20, reserveMemoryMib: 320 };
   const replies = { getStatus: { ...HEALTHY, ...withW2(memory) } };
   for (const screen of [SCREEN, undefined])
-    expect(await outputOf(replies, screen, 'status')).toMatch(/^w2 .* 700\/4096Mi/m);
+    expect(await outputOf(replies, screen, 'status')).toMatch(/^w2 .* 700\/4096Mi +20 \(320Mi\)/m);
   expect(JSON.parse(await outputOf(replies, undefined, 'status', '--json'))).toMatchObject({
     workers: [{ id: 'w1' }, { id: 'w2', ...memory }],
   });

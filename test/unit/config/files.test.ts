@@ -184,7 +184,7 @@ describe('a worker’s file', () => {
 
   it('takes this machine for its capacity', () => {
     const { capacity, runtime, stemCells, startTimeoutMs } = loadWorkerFile(file(worker));
-    expect([runtime, stemCells, startTimeoutMs]).toEqual(['process', 2, 10_000]);
+    expect([runtime, stemCells, startTimeoutMs]).toEqual(['process', undefined, 10_000]);
     expect(capacity.cpuMillis).toBeGreaterThanOrEqual(1_000);
   });
 

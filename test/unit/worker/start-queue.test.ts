@@ -5,13 +5,15 @@ import { functionName, sandboxId } from '../../../src/lib/ids.ts';
 /**
  * A worker with two cores. The letter of a sandbox id is its function, and the suffix `-new` marks its second
  * revision. A caller waits for those with `-awaited`, and 8 for those with `-awaited8`.
+ * @param withCell the letters of the functions for which a stem cell waits
  */
-function queueOf(ids: string) {
+function queueOf(ids: string, withCell = '') {
   const queue = new StartQueue(2, () => 0);
   const startOf = (id: string) => ({
     sandbox: sandboxId(id),
     name: functionName(id.slice(0, 1)),
     number: id.endsWith('-new') ? 2 : 1,
+    hasStemCell: () => withCell.includes(id.slice(0, 1)),
     waitingCallers: () => (id.includes('-awaited') ? Number(id.split('-awaited')[1] || 1) : 0),
   });
   const add = (more: string): void => more.split(' ').forEach((id) => queue.add(startOf(id)));
@@ -31,6 +33,35 @@ function queueOf(ids: string) {
   add(ids);
   return { queue, add, remove, admit, sample, runAll };
 }
+
+describe('a handler’s third sandbox', () => {
+  const QUIET = 'abcdefgh';
+  const BURST = `z1-awaited8 z2-awaited8 z3-awaited8${QUIET.replaceAll(/./g, ' $&1-awaited')}`;
+
+  /** Each start ends at once, and its sandbox serves. */
+  function orderOf(withCell: string): string {
+    const { queue, remove } = queueOf(BURST, withCell);
+    const order = [...queue.admit(0)];
+    for (const sandbox of order) {
+      queue.addServing({ sandbox, name: functionName(sandbox.slice(0, 1)), number: 1 });
+      remove(sandbox);
+      order.push(...queue.admit(0));
+    }
+    return order.join(' ').replaceAll(/-awaited\d?/g, '');
+  }
+
+  test('starts after the first ones of other handlers while stem cells wait', () => {
+    expect(orderOf(`${QUIET}z`)).toBe('z1 z2 a1 b1 c1 d1 e1 f1 g1 h1 z3');
+  });
+
+  test.for([
+    ['once the cells are used up', ''],
+    ['if the others are programs', 'z'],
+    ['if it needs a fresh process', QUIET],
+  ])('keeps its turn %s', ([, withCell = '']) => {
+    expect(orderOf(withCell)).toMatch(/z3.* h1/);
+  });
+});
 
 describe('the queue of starts', () => {
   test('runs one start more than there are cores, and the oldest of the others when one ends', () => {

@@ -29,6 +29,8 @@ export function workerView(row: WorkerRow): api.Worker {
     allocatedMemoryMib: row.allocated.memoryMiB,
     hostMemoryMib: row.room?.totalMiB,
     usedMemoryMib: row.room?.usedMiB,
+    reserveCells: row.room?.spareCells?.count,
+    reserveMemoryMib: row.room?.spareCells?.memoryMiB,
     heardMsAgo: Math.round(row.heardMsAgo),
     version: row.info?.version ?? '',
     certificate: certificateView(row.id, row.info?.certificate),

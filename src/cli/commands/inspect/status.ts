@@ -34,6 +34,7 @@ import {
   type ExpiryState,
   type Recent,
 } from '../../../api/client/health.ts';
+import { RESERVE_TITLE, reserveText, type WorkerReserve } from '../../summary/reserve.ts';
 import { statusSummary } from '../../summary/status.ts';
 import { printable } from '../../terminal/terminal.ts';
 import type { UserCommand } from '../../user-command.ts';
@@ -108,6 +109,9 @@ export interface StatusView {
     /** Of its host. Undefined: the worker does not measure it. */
     usedMemoryMib: number | undefined;
     hostMemoryMib: number | undefined;
+    /** Undefined: it keeps no reserve of stem cells. */
+    reserveCells: number | undefined;
+    reserveMemoryMib: number | undefined;
   }[];
   readonly functions: readonly {
     name: string;
@@ -178,6 +182,8 @@ function statusView(status: ClusterStatus, local: ClusterView | undefined, recen
       version: workers.get(id)?.version ?? '',
       usedMemoryMib: workers.get(id)?.usedMemoryMib,
       hostMemoryMib: workers.get(id)?.hostMemoryMib,
+      reserveCells: workers.get(id)?.reserveCells,
+      reserveMemoryMib: workers.get(id)?.reserveMemoryMib,
     })),
     functions: status.functions.map((fn) => ({
       ...pick(fn, ['name', 'ready', 'desired', 'generation']),
@@ -298,7 +304,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
   const table = <Row>(
     title: string,
     rows: readonly Row[],
-    columns: readonly [string, (row: Row) => string | number][],
+    columns: readonly (readonly [string, (row: Row) => string | number])[],
   ): string =>
     rows.length === 0
       ? ''
@@ -307,6 +313,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
           columns.map(([name, value]) => ({ title: name, value })),
           false,
         )}`;
+  const reserveOf = (worker: WorkerReserve): string => reserveText(worker) ?? '-';
   const { reconstruction } = view;
   const leads = view.leader === '' ? 'no leader' : `leader ${view.leader}`;
   return [
@@ -342,6 +349,7 @@ function renderStatus(view: StatusView, status: ClusterStatus, isLocal: boolean)
         'HOST MEMORY USED',
         (one) => (one.hostMemoryMib ? `${one.usedMemoryMib}/${one.hostMemoryMib}Mi` : '-'),
       ],
+      ...(view.workers.some(reserveText) ? [[RESERVE_TITLE, reserveOf] as const] : []),
     ]),
     view.disks.length === 0 ? '' : `\nDISKS\n${renderTable(view.disks, DISK_COLUMNS, false)}`,
     view.volumes === undefined ? '' : `\nVOLUMES\n${renderTable(view.volumes, VOLUME_COLUMNS, false)}`,

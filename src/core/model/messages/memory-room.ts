@@ -22,4 +22,15 @@ export interface MemoryRoom {
   readonly mappedMiB?: number | undefined;
   /** Whether a start of unknown size has grown into the reserve, and waits for memory. */
   readonly hasFrozenStart?: boolean | undefined;
+  /**
+   * The worker's reserve of stem cells, if it keeps one. Their memory is a part of `usedMiB`, and the other
+   * figures count it as free.
+   */
+  readonly spareCells?: SpareCells | undefined;
+}
+
+/** Node processes that a worker has booted for a burst, and that end when their memory is needed. */
+export interface SpareCells {
+  readonly count: number;
+  readonly memoryMiB: number;
 }

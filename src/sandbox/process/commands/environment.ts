@@ -4,25 +4,7 @@ import { MARK } from '../guardian.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
-/**
- * Node, V8, libuv, ICU, OpenSSL and the dynamic linker read these when the process starts
- * (https://nodejs.org/docs/latest-v20.x/api/cli.html#environment-variables). NODE_ENV and NODE_CONFIG are
- * read by packages.
- */
-const READ_AT_START = /^(?:NODE_(?!ENV$|CONFIG)|LANG|LC_|UV_|ICU_|SSL_CERT_|OPENSSL_|LD_|MALLOC_|GLIBC_)/;
 const LOCALE = /^(?:LANG|LC_)/;
-
-/**
- * Whether a process that has started already would do without the function's own Node, or some of its
- * variables.
- */
-export function needsFreshProcess({ spec }: StartRequest): boolean {
-  return (
-    spec.interpreter !== undefined ||
-    spec.volumes !== undefined ||
-    spec.env.some(({ name }) => READ_AT_START.test(name))
-  );
-}
 
 /** What every process of a worker has: not the worker's own variables, which may hold secrets. */
 export function commonEnvironment(): Environment {

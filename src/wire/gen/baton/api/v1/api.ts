@@ -1741,7 +1741,15 @@ export interface Worker {
     | number
     | undefined;
   /** The part of it that all programs use, without cached files. */
-  readonly usedMemoryMib?: number | undefined;
+  readonly usedMemoryMib?:
+    | number
+    | undefined;
+  /** The stem cells in its reserve: Node processes that wait for a burst. Absent if it keeps no reserve. */
+  readonly reserveCells?:
+    | number
+    | undefined;
+  /** Their part of the used memory. They end when a function or another program needs it. */
+  readonly reserveMemoryMib?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -16785,6 +16793,8 @@ function createBaseWorker(): Worker {
     machine: undefined,
     hostMemoryMib: undefined,
     usedMemoryMib: undefined,
+    reserveCells: undefined,
+    reserveMemoryMib: undefined,
     _unknownFields: {},
   };
 }
@@ -16856,6 +16866,12 @@ export const Worker: MessageFns<Worker> = {
     }
     if (message.usedMemoryMib !== undefined) {
       writer.uint32(9688).uint32(message.usedMemoryMib);
+    }
+    if (message.reserveCells !== undefined) {
+      writer.uint32(14000).uint32(message.reserveCells);
+    }
+    if (message.reserveMemoryMib !== undefined) {
+      writer.uint32(14008).uint32(message.reserveMemoryMib);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -17058,6 +17074,22 @@ export const Worker: MessageFns<Worker> = {
             }
 
             message.usedMemoryMib = reader.uint32();
+            continue;
+          }
+          case 1750: {
+            if (tag !== 14000) {
+              break;
+            }
+
+            message.reserveCells = reader.uint32();
+            continue;
+          }
+          case 1751: {
+            if (tag !== 14008) {
+              break;
+            }
+
+            message.reserveMemoryMib = reader.uint32();
             continue;
           }
         }
