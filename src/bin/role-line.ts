@@ -1,5 +1,6 @@
 /**
- * The part of the command line that replicas, data planes and workers need. The build makes one file of it.
+ * The part of the command line that replicas, data planes, workers and `--version` need. The build makes one
+ * file of it.
  */
 import { Command } from 'commander';
 import { groupCommands } from '../cli/help.ts';

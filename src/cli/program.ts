@@ -1,5 +1,7 @@
 /** The command-line program, with all commands. */
 import { Command } from 'commander';
+import { commandWord } from '../lib/command-word.ts';
+import { COMMAND_GROUPS } from './commands/index.ts';
 import { groupCommands } from './help.ts';
 import { configured, execute, type RootOptions } from './root.ts';
 
@@ -10,17 +12,20 @@ export interface ProgramOptions extends RootOptions {
   readonly addProcessCommands: (program: Command) => void;
 }
 
-/** @param argv the arguments; if they start a process of a cluster, the other commands are not loaded */
+/** @param argv the arguments; if they name a command, only its group is loaded */
 export async function makeProgram(options: ProgramOptions, argv: readonly string[] = []): Promise<Command> {
   const { terminal, self, addProcessCommands } = options;
-  const processes = configured(new Command('baton'), options);
-  addProcessCommands(processes);
-  if (processes.commands.some((command) => command.name() === argv[0])) return groupCommands(processes);
-  const { addPeoplesCommands } = await import('./commands/index.ts');
+  const word = commandWord(argv) ?? '';
+  const named = COMMAND_GROUPS.find(([words]) => words.includes(word));
+  if (named === undefined) {
+    const processes = configured(new Command('baton'), options);
+    addProcessCommands(processes);
+    if (processes.commands.some((command) => command.name() === word)) return groupCommands(processes);
+  }
   const { UserCommand } = await import('./user-command.ts');
   const program = configured(new UserCommand('baton', terminal), options);
-  addPeoplesCommands(program, self);
-  addProcessCommands(program);
+  for (const [, load] of named === undefined ? COMMAND_GROUPS : [named]) (await load())(program, self);
+  if (named === undefined) addProcessCommands(program);
   return groupCommands(program);
 }
 

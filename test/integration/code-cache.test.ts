@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Script } from 'node:vm';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { packageRoot } from '../../src/hosting/package-root.ts';
@@ -58,6 +58,37 @@ it('a process stores its code at the first start, and uses it at the next', () =
     expect.stringContaining(`role-line.${process.version}`),
   ]);
   expect(start()).toEqual(first);
+});
+
+/** Runs a command without a cluster. @returns its exit code, and the modules of Node that it has loaded */
+function baton(...args: string[]): { readonly status: number | null; readonly modules: readonly string[] } {
+  const list = join(home, 'list.cjs');
+  fs.writeFileSync(list, `process.on('exit', () => require('fs').writeSync(3, process.moduleLoadList.join()));`);
+  const argv = ['--require', list, join(packageRoot(), 'dist/src/bin/baton.js'), ...args];
+  const env = { CACHE_DIRECTORY: home, HOME: home };
+  const { status, output } = spawnSync(process.execPath, argv, { cwd: home, env, stdio: ['ignore', 'pipe', 'pipe', 'pipe'] });
+  return { status, modules: String(output[3]).replaceAll('NativeModule ', '').split(',') };
+}
+
+it('a command stores its own code after its first success, and uses it from then on', () => {
+  const own = (): [string, number][] =>
+    files()
+      .filter((file) => basename(file).startsWith('command-line+'))
+      .map((file) => [basename(file), fs.statSync(file).mtimeMs]);
+  expect(baton('context', 'use', 'missing').status).not.toBe(0);
+  expect(own()).toEqual([]);
+  expect(baton('--json', 'context', 'list').status).toBe(0);
+  const first = own();
+  expect(first).toEqual([[expect.stringMatching(/^command-line\+context\./), expect.any(Number)]]);
+  baton('context', 'list');
+  expect(own()).toEqual(first);
+});
+
+it('the version is printed without a network client', () => {
+  const { status, modules } = baton('--dir', home, '-V');
+  expect(status).toBe(0);
+  expect(modules).toContain('vm');
+  expect(modules.filter((name) => ['http2', 'tls', 'crypto'].includes(name))).toEqual([]);
 });
 
 it('with an empty HOME, a command stores no code in the working directory', () => {
@@ -117,4 +148,11 @@ it('a directory that cannot be created is no error', () => {
 it('a bundle keeps six files, however often it changes', () => {
   for (let build = 0; build < 20; build++) new CodeCache('bundle', Buffer.from(`${build}`)).write(() => CODE);
   expect(files()).toHaveLength(6);
+});
+
+it('the uses of a bundle keep 24 files together, and do not displace its common file', () => {
+  const { cache } = stored();
+  for (let use = 0; use < 30; use++) new CodeCache('bundle', SOURCE, `use-${use}`).write(() => CODE);
+  expect(files()).toHaveLength(1 + 24);
+  expect(cache.read()).toEqual(CODE);
 });

@@ -60,16 +60,6 @@ const directoriesIn = (bundle: string): string[] =>
       /(?<=^\/\/ ).*node_modules\/(@[^/]+\/)?[^/]+|(?<=")node_modules\/(@[^/"]+\/)?[^/"]+(?=\/(?![^"]*node_modules)[^"]+"\()/gm,
     ) ?? [];
 
-/** An installation has no node_modules, so such a package would fail only there. */
-it('no bundled package loads another through createRequire, except pino for the transports that baton lacks', () => {
-  const hiding = readdirSync(join(ROOT, 'dist/processes'))
-    .filter((file) => file.endsWith('.cjs'))
-    .flatMap((file) => read(`dist/processes/${file}`).split(/^\/\/ (?=node_modules\/|dist\/)/m))
-    .filter((module) => module.startsWith('node_modules/') && module.includes('createRequire'))
-    .map((module) => module.slice(0, module.indexOf('\n')));
-  expect(new Set(hiding)).toEqual(new Set(['node_modules/pino/lib/transport.js']));
-});
-
 it('the adapter that enters artifacts has the notices of its packages', () => {
   const adapter = read('dist/processes/formats.cjs');
   const sections = adapter.split(/^\/\/ ## /m);

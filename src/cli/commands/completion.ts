@@ -17,7 +17,7 @@ const SCRIPTS: Readonly<Record<Shell, (model: Model) => string>> = {
   fish: fishScript,
 };
 
-export function addCompletionCommands(program: UserCommand): void {
+export function addCompletionCommand(program: UserCommand): void {
   program
     .command('completion')
     .description('print a shell completion script')
@@ -31,7 +31,9 @@ export function addCompletionCommands(program: UserCommand): void {
         throw usage('SHELL', `${JSON.stringify(shell)} is not a supported shell`, `use ${SHELLS.join(', ')}`);
       program.terminal.out(SCRIPTS[shell as Shell](modelOf(program)));
     });
+}
 
+export function addNamesCommand(program: UserCommand): void {
   program
     .command('complete-names', { hidden: true })
     .description(

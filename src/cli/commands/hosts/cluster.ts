@@ -23,7 +23,6 @@ import { hostNetworks, hostPorts, sources, usage, wholeNumber } from '../../argu
 import { renderTable } from '../../terminal/output.ts';
 import { untilCallsEnd } from '../../progress/running-calls.ts';
 import type { UserCommand } from '../../user-command.ts';
-import { addStatusCommand } from '../inspect/status.ts';
 
 const UP_HELP = `
 A local cluster consists of real processes on loopback. A process that exits stays down until the next baton up, unless you pass --supervise. If port 8080 is taken, the first data plane moves to another. On a busy machine, the command waits for up to five minutes.
@@ -171,8 +170,6 @@ export function addClusterCommands(program: UserCommand, self: readonly string[]
       for (const name of ['SIGTERM', 'SIGINT'] as const) process.once(name, () => stopping.abort());
       await supervise(context.directory, stopping.signal, context.progress);
     });
-
-  addStatusCommand(program);
 }
 
 function demandOwnCluster(context: Context, effect: LocalCommand['effect']): Promise<void> {

@@ -1,4 +1,4 @@
-/** The commands that create, call, route and delete functions. */
+/** `baton delete`. */
 import type { ApiClient, DeleteFunctionReply, FunctionMessage } from '../../../api/client/client.ts';
 import { isBatonError } from '../../../lib/errors.ts';
 import { functionName } from '../../../lib/ids.ts';
@@ -9,34 +9,12 @@ import { counted } from '../../terminal/quantities.ts';
 import { printable } from '../../terminal/terminal.ts';
 import type { UserCommand } from '../../user-command.ts';
 import { oneByOne, warnLaggards } from './answers.ts';
-import { addApplyCommand } from './apply.ts';
-import { addCallsCommands } from './calls.ts';
 import { readName } from './current.ts';
-import { addDeployCommand } from './deploy.ts';
-import { addInvokeCommand } from './invoke.ts';
-import { addLogsCommand } from '../inspect/logs.ts';
-import { addPreviewCommands } from './preview.ts';
-import { addRevisionCommands } from './revisions.ts';
-import { addRunCommands } from './run.ts';
 import { noteKeptSecrets } from './secret.ts';
-import { addTriggerCommand } from './trigger.ts';
-
-export function addFunctionCommands(program: UserCommand): void {
-  addDeployCommand(program);
-  addApplyCommand(program);
-  addRevisionCommands(program);
-  addPreviewCommands(program);
-  addDeleteCommand(program);
-  addInvokeCommand(program);
-  addRunCommands(program);
-  addTriggerCommand(program);
-  addCallsCommands(program);
-  addLogsCommand(program);
-}
 
 const cancelledText = (calls = 0): string => (calls === 0 ? '' : `, and cancelled ${counted(calls, 'call')}`);
 
-function addDeleteCommand(program: UserCommand): void {
+export function addDeleteCommand(program: UserCommand): void {
   program
     .command('delete')
     .description('delete functions')
