@@ -63,10 +63,17 @@ it('a process stores its code at the first start, and uses it at the next', () =
 /** Runs a command without a cluster. @returns its exit code, and the modules of Node that it has loaded */
 function baton(...args: string[]): { readonly status: number | null; readonly modules: readonly string[] } {
   const list = join(home, 'list.cjs');
-  fs.writeFileSync(list, `process.on('exit', () => require('fs').writeSync(3, process.moduleLoadList.join()));`);
+  fs.writeFileSync(
+    list,
+    `process.on('exit', () => require('fs').writeSync(3, process.moduleLoadList.join()));`,
+  );
   const argv = ['--require', list, join(packageRoot(), 'dist/src/bin/baton.js'), ...args];
   const env = { CACHE_DIRECTORY: home, HOME: home };
-  const { status, output } = spawnSync(process.execPath, argv, { cwd: home, env, stdio: ['ignore', 'pipe', 'pipe', 'pipe'] });
+  const { status, output } = spawnSync(process.execPath, argv, {
+    cwd: home,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+  });
   return { status, modules: String(output[3]).replaceAll('NativeModule ', '').split(',') };
 }
 

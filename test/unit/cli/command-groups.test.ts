@@ -13,7 +13,8 @@ const options: ProgramOptions = {
 };
 const whole = await makeProgram(options);
 
-const wordsOf = ({ commands }: Command): string[] => commands.flatMap((one) => [one.name(), ...one.aliases()]);
+const wordsOf = ({ commands }: Command): string[] =>
+  commands.flatMap((one) => [one.name(), ...one.aliases()]);
 
 it('each group lists exactly the commands that it adds', async () => {
   for (const [words] of COMMAND_GROUPS)
