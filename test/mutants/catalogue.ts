@@ -15,6 +15,7 @@
  * function that anybody has a sandbox of).
  */
 import { attempts } from './attempts.ts';
+import { bodies } from './bodies.ts';
 import { calls } from './calls.ts';
 import type { Mutant } from './mutant.ts';
 import { draining } from './recovery/draining.ts';
@@ -69,4 +70,5 @@ export const mutants: readonly Mutant[] = [
   ...autoscaler,
   ...calls,
   ...attempts,
+  ...bodies,
 ];

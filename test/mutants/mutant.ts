@@ -7,7 +7,7 @@
  *   MU2  the mutated tree compiles: what does not load was not caught by anything.
  */
 
-export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls' | 'attempts';
+export type Group = 'raft' | 'recovery' | 'placement' | 'autoscaler' | 'calls' | 'attempts' | 'bodies';
 
 /**
  * `golden`: the dialogues of the Raft core. `sim`: whole clusters under virtual time, seed after seed, and
