@@ -5,7 +5,8 @@
 import { BarePath } from './bare/path.ts';
 import { BURST_SECONDS, Cycle, REST_MS, type Setup } from './cycle.ts';
 import { offering, saturatingFor } from './loads.ts';
-import { highestRate, holds, type NamedRow, type Part } from './result.ts';
+import { headlineText } from './report.ts';
+import { headlineOf, highestRate, holds, type NamedRow, type Part } from './result.ts';
 
 const BURST_RATE = 1_000;
 /** The bare path has no stops that follow seconds later, so a short time suffices. */
@@ -42,11 +43,12 @@ export async function measureCurve(setup: Setup, rates: readonly number[], secon
   await cluster.close();
   const own = [...curve, saturated, young, rested];
   const servedRate = highestRate([...curve, saturated]);
+  const headline = headlineOf(curve);
   return {
     ok: holds(own),
     rows: [...own, ...bare],
-    figures: { servedRate },
-    text: `  highest served rate: ${servedRate.toLocaleString('en')} starts a second\n`,
+    figures: { servedRate, headline },
+    text: `  highest served rate: ${servedRate.toLocaleString('en')} starts a second\n${headlineText(headline)}`,
   };
 }
 

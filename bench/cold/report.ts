@@ -1,7 +1,7 @@
 /** The result for people: a table for the terminal, a picture for the page. */
 import { barsSvg, type Bar } from '../lib/bars.ts';
 import { table } from '../lib/table.ts';
-import type { NamedRow } from './result.ts';
+import type { ColdRow, NamedRow } from './result.ts';
 
 type Columns = Readonly<Record<string, (row: NamedRow) => number>>;
 
@@ -33,6 +33,14 @@ export function coldTable(rows: readonly NamedRow[]): string {
       ...columns.map(([, of]) => (of(row) === 0 ? '-' : of(row).toLocaleString('en'))),
     ]),
   ]);
+}
+
+export function headlineText(row: ColdRow | undefined): string {
+  if (row === undefined) return '  the cluster fell behind at each offered rate\n';
+  const { achieved, p50Ms, p99Ms, leaderCpuUsPerStart, totalCpuUsPerStart } = row;
+  const latency = `p50 ${p50Ms} ms, p99 ${p99Ms} ms`;
+  const cpu = `${leaderCpuUsPerStart} µs of CPU for each in the leader, ${totalCpuUsPerStart} in all processes`;
+  return `  without falling behind: ${achieved.toLocaleString('en')} starts a second, ${latency}; ${cpu}\n`;
 }
 
 export function coldSvg(rows: readonly NamedRow[], footer: string): string {

@@ -98,3 +98,14 @@ export function holds(rows: readonly ColdRow[]): boolean {
 
 export const highestRate = (rows: readonly ColdRow[]): number =>
   Math.max(...rows.map(({ achieved }) => achieved));
+
+/**
+ * The row of the highest offered rate that the cluster kept up with. A saturated cluster serves more, but its
+ * latency only reflects the number of callers.
+ */
+export function headlineOf(curve: readonly ColdRow[]): ColdRow | undefined {
+  return curve
+    .filter(({ p99Ms, refusedMs }) => p99Ms <= BEHIND_MS && refusedMs.n === 0)
+    .toSorted((one, other) => one.rate - other.rate)
+    .at(-1);
+}

@@ -13,11 +13,12 @@ export const proportionalMiB = (pids: readonly number[]): number => sum(pids.map
 const belowWorkers = (cluster: BenchCluster): readonly number[] =>
   cluster.ids('worker').flatMap((id) => descendantsOf(cluster.runningPid(id)));
 
+export const anonymousMiB = (pid: number): number =>
+  Number(/^RssAnon:\s+(\d+)/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0) / 1_024;
+
 /** The anonymous pages of the largest process in a sandbox. */
 export function largestProcessMiB(cluster: BenchCluster): number {
-  const anonymousKiB = (pid: number): number =>
-    Number(/^RssAnon:\s+(\d+)/m.exec(textOf(`/proc/${pid}/status`))?.[1] ?? 0);
-  return Math.max(...belowWorkers(cluster).map(anonymousKiB)) / 1_024;
+  return Math.max(...belowWorkers(cluster).map(anonymousMiB));
 }
 
 /** With templates. */

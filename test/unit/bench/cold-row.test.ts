@@ -1,6 +1,6 @@
 /** What one rate of cold starts comes to. */
 import { expect, it } from 'vitest';
-import { coldRow, holds } from '../../../bench/cold/result.ts';
+import { coldRow, headlineOf, holds } from '../../../bench/cold/result.ts';
 
 const cluster = {
   cpuUsPerStart: { r1: 300, r2: 100, n1: 50 },
@@ -59,4 +59,12 @@ it('allows refusals only in overload, and losses never', () => {
   expect(holds([{ ...row, lost: 0 }])).toBe(false);
   expect(holds([{ ...row, lost: 0, p99Ms: 900 }])).toBe(true);
   expect(holds([{ ...row, p99Ms: 900 }])).toBe(false);
+});
+
+it('the headline is the highest rate without a queue or a refusal', () => {
+  const row = coldRow(100, { ...load, failures: new Map() }, cluster);
+  const queued = { ...row, rate: 300, p99Ms: 2_000 };
+  const refusing = coldRow(400, load, cluster);
+  expect(headlineOf([{ ...row, rate: 200 }, row, queued, refusing])?.rate).toBe(200);
+  expect(headlineOf([queued, refusing])).toBeUndefined();
 });
