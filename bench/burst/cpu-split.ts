@@ -23,7 +23,7 @@ export function machineMs(): number {
   return (user + nice + system + irq + softirq) * TICK_MS;
 }
 
-function threadsOf(pid: number): readonly string[] {
+export function threadsOf(pid: number): readonly string[] {
   try {
     return readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}`);
   } catch {

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- idle [--rest 60 --seconds 30 --tls --host --before DIR --json FILE]`: the CPU and memory
- * of a cluster without functions, after `--rest` seconds. It has the processes of `baton up`, with jails.
+ * `npm run bench -- idle [--rest 60 --seconds 30 --tls --host --before DIR --json FILE]`: the CPU, memory
+ * and voluntary context switches of a cluster without functions, after `--rest` seconds. It has the processes of `baton up`, with jails.
  * `--host` measures one host of `baton host init` instead, with its agent and supervisor. `--before DIR`
  * measures the built checkout in `DIR` afterwards.
  *
@@ -12,10 +12,11 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { TestHost } from '../../cluster/testbed/hosts/test-host.ts';
 import { systemClock } from '../../src/os/clock.ts';
+import { textOf } from '../../src/os/kernel-files.ts';
 import { sleep } from '../../src/lib/waiting.ts';
 import { examineHost, notIsolated } from '../../src/sandbox/jail/checks/host.ts';
 import { proportionalMiB } from '../burst/clones/memory.ts';
-import { cpuMsOf, descendantsOf, processesOf } from '../burst/cpu-split.ts';
+import { cpuMsOf, descendantsOf, processesOf, sum, threadsOf } from '../burst/cpu-split.ts';
 import { BenchCluster } from '../lib/cluster.ts';
 import { round } from '../lib/figures.ts';
 import { describeMachine } from '../lib/machine.ts';
@@ -46,6 +47,13 @@ async function openHost(bench: Bench, { name, program }: Release): Promise<Idle>
   return { pids: () => [pid, ...descendantsOf(pid)], close };
 }
 
+/** By thread. Each counts a sleep, and so a wake-up (proc_pid_status(5)). */
+function voluntarySwitches(pids: readonly number[]): ReadonlyMap<string, number> {
+  const countOf = (thread: string): number =>
+    Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(textOf(`${thread}/status`))?.[1] ?? 0);
+  return new Map(pids.flatMap(threadsOf).map((thread) => [thread, countOf(thread)]));
+}
+
 await runBench('bench idle', async (bench) => {
   const flags = flagsOf({
     rest: { type: 'string', default: '60' },
@@ -67,13 +75,28 @@ await runBench('bench idle', async (bench) => {
     const idle = await (flags.host ? openHost(bench, release) : openCluster(bench, release, tls));
     await sleep(systemClock, restMs);
     const beforeMs = cpuMsOf(idle.pids());
+    const earlier = voluntarySwitches(idle.pids());
     await sleep(systemClock, measuredMs);
+    const switches = Array.from(
+      voluntarySwitches(idle.pids()),
+      ([thread, now]) => now - (earlier.get(thread) ?? 0),
+    );
     const corePercent = round((100 * (cpuMsOf(idle.pids()) - beforeMs)) / measuredMs);
-    rows.push({ build: release.name, corePercent, memoryMiB: Math.round(proportionalMiB(idle.pids())) });
+    rows.push({
+      build: release.name,
+      corePercent,
+      memoryMiB: Math.round(proportionalMiB(idle.pids())),
+      switchesPerSecond: Math.round((1_000 * sum(switches)) / measuredMs),
+    });
     await idle.close();
   }
-  const lines = rows.map(({ build, corePercent, memoryMiB }) => [build, `${corePercent}`, `${memoryMiB}`]);
-  process.stdout.write(table([[flags.host ? 'idle host' : 'idle cluster', '% of a core', 'MiB'], ...lines]));
+  const figures = ['corePercent', 'memoryMiB', 'switchesPerSecond'] as const;
+  const lines = rows.map((row) => [row.build, ...figures.map((figure) => `${row[figure]}`)]);
+  const [now, before] = rows;
+  if (now && before)
+    lines.push(['ratio', ...figures.map((figure) => (now[figure] / before[figure]).toFixed(2))]);
+  const title = flags.host ? 'idle host' : 'idle cluster';
+  process.stdout.write(table([[title, '% of a core', 'MiB', 'context switches/s'], ...lines]));
   writeJson(json, { ok: true, rows, tls, host: flags.host, machine: describeMachine(bench.directory) });
   return true;
 });

@@ -48,3 +48,27 @@ it('does not restart a process that is stopped on purpose during the delay', asy
   const seen = await watch({ delayMs: 1_000, maxPauseMs: 0 }, (nowMs) => nowMs < 500, 2_000);
   expect(seen).toEqual({ exits: [0], restarts: [] });
 });
+
+it('does not poll while all processes run, and restarts after the delay from the reported exit', async () => {
+  const restarts: number[] = [];
+  let down: Exited[] = [];
+  let change = Promise.withResolvers<void>();
+  const exited = vi.fn(() => down);
+  const stop = new AbortController();
+  const untilChange = (): Promise<void> => (change = Promise.withResolvers()).promise;
+  const running = keepRunning(exited, { delayMs: 1_000, maxPauseMs: 0 }, stop.signal, untilChange);
+  exited.mockClear();
+  await vi.advanceTimersByTimeAsync(5_050);
+  expect(exited).not.toHaveBeenCalled();
+  // The first restart fails, and no exit reports that.
+  const restart = (): void => {
+    if (restarts.push(Date.now()) === 2) down = [];
+  };
+  down = [{ id: 'w1', restart }];
+  change.resolve();
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(restarts).toEqual([6_050, 7_150]);
+  stop.abort();
+  change.resolve();
+  await running;
+});
