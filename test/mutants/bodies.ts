@@ -5,7 +5,7 @@ export const bodies: readonly Mutant[] = [
   {
     id: 'piece-freed-before-written',
     group: 'bodies',
-    title: 'a piece is freed while its write is pending, so a slow reader gets the bytes of another (PC3)',
+    title: 'a piece is freed while its write is pending, so a slow reader gets the bytes of another (FP3)',
     source: 'own',
     edits: [
       {
