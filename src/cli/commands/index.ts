@@ -5,7 +5,7 @@ import type { UserCommand } from '../user-command.ts';
 type AddCommands = (program: UserCommand, self: readonly string[]) => void;
 
 /** The names and aliases of the top-level commands that a module adds, and its loader. */
-export type CommandGroup = readonly [words: readonly string[], load: () => Promise<AddCommands>];
+type CommandGroup = readonly [words: readonly string[], load: () => Promise<AddCommands>];
 
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
   [
