@@ -1,8 +1,8 @@
 /**
  * `npm run bench -- idle [--rest 60 --seconds 30 --tls --host --before DIR --json FILE]`: the CPU, memory
- * and voluntary context switches of a cluster without functions, after `--rest` seconds. It has the processes of `baton up`, with jails.
- * `--host` measures one host of `baton host init` instead, with its agent and supervisor. `--before DIR`
- * measures the built checkout in `DIR` afterwards.
+ * and voluntary context switches of a cluster without functions, after `--rest` seconds. It has the processes
+ * of `baton up`, with jails. `--host` measures one host of `baton host init` instead, with its agent and
+ * supervisor. `--before DIR` measures the built checkout in `DIR` afterwards, and prints the ratios.
  *
  * Exit code 1: this host has no jails.
  *

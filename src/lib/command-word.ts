@@ -12,7 +12,7 @@ export const FLAGS_WITH_VALUE: readonly string[] = [
 ];
 export const SWITCHES: readonly string[] = ['--dev', '--json'];
 
-/** Returns the first argument after the leading global flags: a command, or another flag such as `--version`. */
+/** Returns the first argument after the leading global flags: a command, or a flag such as `--version`. */
 export function commandWord(argv: readonly string[]): string | undefined {
   for (let at = 0; at < argv.length; at++) {
     const word = argv[at] ?? '';
