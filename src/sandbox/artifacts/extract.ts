@@ -49,8 +49,11 @@ export async function extract(
 ): Promise<number> {
   const { directories, files, links, bytes } = await extractFiles(content, resolve(directory), limits, false);
   await makeLinks(links);
-  if (owner !== undefined)
-    await setOwners([...files.keys(), ...links.symbolic.keys(), ...directories.keys(), directory], owner);
+  if (owner !== undefined) {
+    // A hard link is a file's only name if another link has replaced the first one.
+    const entries = [files, links.hard, links.symbolic, directories].flatMap((paths) => [...paths.keys()]);
+    await setOwners([...entries, directory], owner);
+  }
   return diskBytes(bytes, files.size) + directories.size * BLOCK_BYTES;
 }
 

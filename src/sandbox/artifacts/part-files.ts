@@ -98,7 +98,7 @@ export async function unpackPart(
     linked.add(path);
   }
   for (const path of links.symbolic.keys()) if (files.delete(path)) fs.unlinkSync(path);
-  for (const path of [...directories.keys(), ...files.keys()]) setOwner(path, tree);
+  for (const path of [...directories.keys(), ...files.keys(), ...linked]) setOwner(path, tree);
   return {
     directories: [...directories].map(([path, mode]) => [nameOf(path), mode]),
     files: withFingerprints([...files.keys()].map(nameOf), tree),

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { extract } from '../../../src/sandbox/artifacts/extract.ts';
+import { unpackPart } from '../../../src/sandbox/artifacts/part-files.ts';
 import { Folder } from '../cli/folder.ts';
 import { tarOf, type Entry } from './archives.ts';
 
@@ -26,6 +27,9 @@ it.runIf(process.getuid?.() === 0)(
       ...Array.from({ length: 70 }, (_, n) => ({ path: `a/b/${n}` })),
       { path: 'c/out', type: 'SymbolicLink', linkpath: folder.at('outside') },
       { path: 'c/same', type: 'Link', linkpath: 'a/b/0' },
+      // A later link takes the file's name, so only the hard link still leads to the file.
+      { path: 'c/only', type: 'Link', linkpath: 'a/b/1' },
+      { path: 'a/b/1', type: 'SymbolicLink', linkpath: '0' },
     ];
     await unpack(gzipSync(tarOf(entries)), 4_321);
     const ownerOf = (name: string): string => {
@@ -37,6 +41,17 @@ it.runIf(process.getuid?.() === 0)(
     expect(ownerOf('outside')).toBe('0:0');
   },
 );
+
+it.runIf(process.getuid?.() === 0)('gives the owner a part’s file that only a hard link names', async () => {
+  const archive = tarOf([
+    { path: 'first' },
+    { path: 'only', type: 'Link', linkpath: 'first' },
+    { path: 'first', type: 'SymbolicLink', linkpath: 'only' },
+  ]);
+  const tree = { root: folder.at('in'), isReadOnly: true, owner: 4_321 };
+  await unpackPart(Readable.from([archive]), tree, { bytes: 1_000, files: 10 });
+  expect(lstatSync(folder.at('in/only'))).toMatchObject({ uid: 4_321, gid: 4_321 });
+});
 
 it('keeps contents, times, executable bits and hard links, and the later of two files', async () => {
   const large = randomBytes(200_000);
