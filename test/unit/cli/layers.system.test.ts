@@ -80,6 +80,17 @@ it('a deleted name keeps its callers too, and the printed flag opens it', async 
   expect(recordOf().settings).toBeUndefined();
 });
 
+it.each(['index.mjs --name shop', 'baton.yaml', 'serverless.yml', 'baton.yaml --preview pr'])(
+  'the plan of %s shows the access of a deleted function, and not that of another platform’s file',
+  async (words) => {
+    await folder.write({ 'shop/serverless.yml': SERVICE, 'shop/baton.yaml': 'name: shop' });
+    await deleteClosed('--access key');
+    const plan = await baton(`deploy ${words} --plan`);
+    expect(plan.err).toContain('shop: access was omitted, and stays in force, as before the deletion');
+    expect(plan.out).toContain('access=key (stored)');
+  },
+);
+
 describe.each([
   ['deploy index.mjs --name shop', 'shop'],
   ['deploy baton.yaml', 'shop'],
@@ -96,16 +107,10 @@ describe.each([
     expect(accessOf(name)).toBe('internal');
   });
 
-  it('keeps the access of a deleted function instead, and the plan shows that', async () => {
+  it('keeps the access of a deleted function instead', async () => {
     await deleteClosed('--access key');
-    const kept = `${name}: access was omitted, and stays in force, as before the deletion`;
-    if (line.startsWith('deploy')) {
-      const plan = await baton(`${line} --plan`);
-      expect(plan.err).toContain(kept.replace(name, 'shop'));
-      expect(plan.out).toContain('access=key (stored)');
-    }
     const { err } = await baton(line);
-    expect(err).toContain(kept);
+    expect(err).toContain(`${name}: access was omitted, and stays in force, as before the deletion`);
     expect(err).toContain(`baton key create ${name} CALLER`);
     expect(err).not.toContain('its access is internal');
     expect(accessOf(name)).toBe('key');

@@ -88,7 +88,8 @@ const NAME_MARK = 'deleted-name:';
 
 /**
  * Stows the entry of a deleted name. UPGRADE(0.12): the command line of that release checks each backup that
- * it downloads, and rejects one with an unknown kind of entry. It sends this form back unchanged in a restore.
+ * it downloads, and rejects one with an unknown kind of entry. It sends this form back unchanged in a
+ * restore.
  */
 export function stowedInAudit(entry: RestoreDeletedName): AddAudit {
   const nonce = NAME_MARK + Buffer.from(encodeMetadataCommand(entry)).toString('base64');
