@@ -4,12 +4,12 @@
  * Recent starts ask for a few (stem-cell-demand.ts). Spare cells come on top of those, for the handlers that
  * the leader has counted (handler-count.ts). sandbox/process/javascript/cell-reserve.ts measures the host.
  *
- *   SP1  The spare cells of all workers of a host take at most a tenth of its free memory and process ids.
+ *   RV1  The spare cells of all workers of a host take at most a tenth of its free memory and process ids.
  *        Those of one worker take at most a tenth of its free ports and of its descriptors.
- *   SP2  They leave room for any one sandbox to reach its limits of memory and processes, because the kernel
+ *   RV2  They leave room for any one sandbox to reach its limits of memory and processes, because the kernel
  *        would kill or refuse that sandbox, and not a cell. They are gone before a paused sandbox is evicted.
- *   SP3  They use only capacity that the worker's sandboxes leave.
- *   SP4  A spare cell boots only while most of a core is idle.
+ *   RV3  They use only capacity that the worker's sandboxes leave.
+ *   RV4  A spare cell boots only while most of a core is idle.
  */
 import { limits } from '../../lib/limits.ts';
 import { MEMORY_LIMIT_MIB } from '../model/function.ts';
@@ -19,10 +19,10 @@ import type { HostMemory, UnusedCapacity } from './types.ts';
 
 /** The cost of a cell with its jail, as measured with crun. Its memory includes the kernel's part. */
 export const CELL = { leastMiB: 16, processes: 13, descriptors: 7 } as const;
-/** The idle cores that a boot needs (SP4), and the time over which they are measured. */
+/** The idle cores that a boot needs (RV4), and the time over which they are measured. */
 export const IDLE = { cores: 0.7, overMs: 100 } as const;
 
-/** SP1. */
+/** The part of each free supply that spare cells may take (RV1). */
 const SHARE = 1 / 10;
 /** The most spare cells of a worker. Further ones would cost gigabytes, for bursts that few clusters have. */
 const MAX_SPARE = 160;
@@ -51,7 +51,7 @@ export interface Supplies {
   readonly cellMiB: number;
 }
 
-/** Returns the most spare cells that the worker may have (SP1 to SP3). */
+/** Returns the most spare cells that the worker may have (RV1 to RV3). */
 export function roomForSpare(supplies: Supplies): number {
   const { host, growthMiB, freeProcesses, freePorts, descriptors, unused, workers, cellMiB } = supplies;
   const ownPart = (free: number, keptFree: number): number =>
@@ -119,7 +119,7 @@ export interface CpuReading {
   readonly quotas: readonly { readonly cores: number; readonly usedMs: number | undefined }[];
 }
 
-/** Whether a spare cell may boot, by the CPU that the host and each quota had left meanwhile (SP4). */
+/** Whether a spare cell may boot, by the CPU that the host and each quota had left meanwhile (RV4). */
 export function wasIdle(before: CpuReading, after: CpuReading): boolean {
   const elapsedMs = after.atMs - before.atMs;
   const idleCores = (after.idleMs - before.idleMs) / elapsedMs;

@@ -1,4 +1,4 @@
-/** The reserve of stem cells costs nobody anything (SP1 to SP3 of src/core/worker/spare-cells.ts). */
+/** The reserve of stem cells costs nobody anything (RV1 to RV3 of src/core/worker/spare-cells.ts). */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ExpectedCells, roomForSpare } from '../../../src/core/worker/spare-cells.ts';

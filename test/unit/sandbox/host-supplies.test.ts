@@ -1,9 +1,9 @@
 /** The readings by which a worker sizes and fills its reserve of stem cells. */
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { Census } from '../../../src/os/census.ts';
-import { cpuCounters } from '../../../src/os/idle-cpu.ts';
-import { freeProcesses, openFilesLimit } from '../../../src/os/process-limits.ts';
+import { Census } from '../../../src/os/supplies/census.ts';
+import { cpuCounters } from '../../../src/os/supplies/idle-cpu.ts';
+import { freeProcesses, openFilesLimit } from '../../../src/os/supplies/process-limits.ts';
 
 const reading =
   (files: Record<string, string>) =>

@@ -14,9 +14,9 @@ import {
 } from '../../../core/worker/spare-cells.ts';
 import type { HostMemory, ReserveTerms } from '../../../core/worker/types.ts';
 import { sleep } from '../../../lib/waiting.ts';
-import { Census } from '../../../os/census.ts';
-import { cpuCounters } from '../../../os/idle-cpu.ts';
-import { freeProcesses, openFilesLimit } from '../../../os/process-limits.ts';
+import { Census } from '../../../os/supplies/census.ts';
+import { cpuCounters } from '../../../os/supplies/idle-cpu.ts';
+import { freeProcesses, openFilesLimit } from '../../../os/supplies/process-limits.ts';
 import type { Clock } from '../../../ports/system.ts';
 import type { PortCursor } from '../ports.ts';
 import type { StemCells } from './stem-cells.ts';

@@ -3,7 +3,7 @@
  * https://docs.kernel.org/admin-guide/cgroup-v2.html#pid).
  */
 import { join } from 'node:path';
-import { pathsUpFrom, textOf } from './kernel-files.ts';
+import { pathsUpFrom, textOf } from '../kernel-files.ts';
 
 const VERSIONS = [
   { own: /^0::(\/.*)$/m, mount: '/sys/fs/cgroup' },

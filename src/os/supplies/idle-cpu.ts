@@ -1,6 +1,6 @@
 /** The counters that show how much CPU time this process could still use (proc_stat(5), and cgroups(7)). */
-import { cpuQuotas } from './host-cores.ts';
-import { textOf } from './kernel-files.ts';
+import { cpuQuotas } from '../host-cores.ts';
+import { textOf } from '../kernel-files.ts';
 
 const TICK_MS = 10;
 

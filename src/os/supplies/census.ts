@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
-import { textOf } from './kernel-files.ts';
+import { textOf } from '../kernel-files.ts';
 
 export class Census {
   readonly #prefix: string;
