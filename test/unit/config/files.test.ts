@@ -145,6 +145,10 @@ describe('a control plane’s file', () => {
     expect(() => loadControlPlaneFile(file('{ "cluster": '))).toThrow('neither JSON nor YAML');
     expect(() => loadControlPlaneFile(file('a: 1\na: 2\n'))).toThrow(/line 2.*neither JSON nor YAML/);
   });
+
+  it('refuses a repeated key in JSON too', () => {
+    expect(() => loadControlPlaneFile(file('{\n  "a": 1,\n  "a": 2\n}\n'))).toThrow(/line 3/);
+  });
 });
 
 describe('a data plane’s file', () => {
