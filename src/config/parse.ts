@@ -21,8 +21,6 @@ export interface ParseContext {
  */
 export function readDocument(file: string): unknown {
   const text = readTextFile(file);
-  const generated = generatedJson(text);
-  if (generated !== undefined) return generated;
   try {
     // JSON is a subset of YAML 1.2; aliases are bounded so that a small file cannot become a huge object.
     return parseYaml(text, { prettyErrors: true, maxAliasCount: 100, uniqueKeys: true });
@@ -35,19 +33,6 @@ export function readDocument(file: string): unknown {
       fields: { path: file },
       hint: error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error),
     });
-  }
-}
-
-/**
- * Parses JSON in the form that baton writes, which is much cheaper than YAML. Text in any other form may have
- * a key twice, which `JSON.parse` would not report.
- */
-function generatedJson(text: string): unknown {
-  try {
-    const value: unknown = JSON.parse(text);
-    return JSON.stringify(value, null, 2) === text.trimEnd() ? value : undefined;
-  } catch {
-    return undefined;
   }
 }
 
