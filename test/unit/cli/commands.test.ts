@@ -104,6 +104,7 @@ describe('a change of several functions that fails on the way', () => {
     [[], 'a'],
     [['dp2'], 'a except at dp2'],
   ])('says what was applied, and which document was not, with the laggards %j', async (laggards, applied) => {
+    vi.spyOn(ApiClient.prototype, 'call').mockRejectedValue(new BatonError('forbidden', 'no right to read'));
     vi.spyOn(ApiClient.prototype, 'beginCommand').mockResolvedValue(1);
     vi.spyOn(ApiClient.prototype, 'newRequestId').mockResolvedValue('1-a');
     vi.spyOn(ApiClient.prototype, 'putFunction').mockImplementation((document) => {
