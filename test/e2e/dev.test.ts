@@ -1,6 +1,14 @@
 /** `baton dev` as somebody uses it who writes a function: an edit, a mistake, Ctrl-C. */
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DevProcess } from './dev-process.ts';
@@ -49,7 +57,9 @@ describe('baton dev', () => {
   it('says in one line where it is broken, and what was there goes on serving', async () => {
     await dev.line('serving ');
     dev.errors = '';
-    writeFileSync(file, `export default () => {`);
+    // A file that is written in place is empty for a moment, which is another mistake.
+    writeFileSync(`${file}.new`, `export default () => {`);
+    renameSync(`${file}.new`, file);
     await until('the line', () => dev.errors.includes('baton: '));
     expect(dev.errors.trimEnd().split('\n')).toEqual([
       expect.stringMatching(/^baton: .*now\.ts: Unexpected end of file \(now\.ts:1:\d+\)/),

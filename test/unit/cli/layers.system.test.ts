@@ -83,7 +83,7 @@ it('a deleted name keeps its callers too, and the printed flag opens it', async 
 it.each(['index.mjs --name shop', 'baton.yaml', 'serverless.yml', 'baton.yaml --preview pr'])(
   'the plan of %s shows the access of a deleted function, and not that of another platform’s file',
   async (words) => {
-    await folder.write({ 'shop/serverless.yml': SERVICE, 'shop/baton.yaml': 'name: shop' });
+    folder.write({ 'shop/serverless.yml': SERVICE, 'shop/baton.yaml': 'name: shop' });
     await deleteClosed('--access key');
     const plan = await baton(`deploy ${words} --plan`);
     expect(plan.err).toContain('shop: access was omitted, and stays in force, as before the deletion');
