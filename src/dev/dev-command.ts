@@ -2,9 +2,8 @@
 import { join, relative } from 'node:path';
 import type { Requested, Written } from '../cli/deploy/stage-types.ts';
 import { usage } from '../cli/arguments/usage.ts';
-import { textOf } from '../os/kernel-files.ts';
-import { managerOf, shell } from '../packaging/inspect.ts';
-import { membersOf, packageDirectory, workspaceOf } from '../sources/project-root.ts';
+import { managerOf, scriptsOf, shell } from '../packaging/inspect.ts';
+import { workspaceOf } from '../sources/project-root.ts';
 import { statOf } from '../sources/paths.ts';
 import { manifestOf } from '../sources/manifest.ts';
 
@@ -32,9 +31,6 @@ const OF_CODE = new Set([
 ]);
 
 const BATON_DEV = /\bbaton(?:\.[jt]s|@\S*)?['"]?(?:\s+-\S*)*\s+['"]?dev(?![\w:./-])/;
-const RUNS_SCRIPTS = /\b(?:npm|pnpm|yarn|bun|run-[ps]|npm-run-all2?|concurrently|turbo|nx|lerna)\b|--run\b/;
-const RUNS_MEMBERS = /\b(?:turbo|nx|lerna|workspaces?)\b|\s(?:-r|-F|-w|-ws|--recursive|--filter)\b/;
-const MAX_SCRIPT_BYTES = 65_536;
 /** These ignore the variables PORT and HOST. */
 const NEEDS_FLAGS =
   /\b(?:vite|vitepress|astro|ng|parcel|webpack|webpack-dev-server|rsbuild|rspack|react-router|svelte-kit|vinxi|gatsby|docusaurus|vue-cli-service)\b/;
@@ -53,30 +49,6 @@ export function withDevCommand(described: Requested, line: string): Requested {
     document: { ...Object.fromEntries(kept), command: shell(directory, line) },
     buildKeys: { procfile: described.buildKeys?.procfile, build: false },
   };
-}
-
-/** The scripts that the command may run. The server starts again if they change. */
-export function scriptsOf(line: string, directory: string): readonly string[] {
-  const lines = new Set([line]);
-  const home = packageDirectory(directory) ?? directory;
-  const homes = new Set([home]);
-  for (const one of lines) {
-    const words = one.split(/[\s;&|'"=]+/).map((word) => word.replace(/^(?:npm|pnpm|yarn|bun):/, ''));
-    if (RUNS_MEMBERS.test(one)) for (const member of membersOf(home)) homes.add(member);
-    for (const at of RUNS_SCRIPTS.test(one) ? homes : [])
-      for (const [name, script] of Object.entries(manifestOf(at).scripts ?? {}))
-        if (words.some((word) => namesScript(word, name))) lines.add(script);
-    for (const file of words.filter((word) => word.endsWith('.sh')).map((word) => join(directory, word)))
-      if ((statOf(file)?.size ?? Infinity) < MAX_SCRIPT_BYTES)
-        lines.add(textOf(file).replaceAll(/^\s*#.*/gm, ''));
-  }
-  return [...lines];
-}
-
-/** @param word a name, or a pattern such as `dev:*` */
-function namesScript(word: string, name: string): boolean {
-  if (word.endsWith('*')) return word.length > 1 && name.startsWith(word.replace(/\*+$/, ''));
-  return [word, `pre${word}`, `post${word}`].includes(name);
 }
 
 function startsBatonDev(line: string, directory: string): boolean {

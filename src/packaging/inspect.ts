@@ -17,6 +17,7 @@ export { managerOf } from './plan/steps/node/package-manager.ts';
 export { foreignFileError } from './recognize/platforms/foreign-files.ts';
 export { procfileLines } from './recognize/procfile.ts';
 export { isWsgi } from './recognize/python/wsgi.ts';
+export { scriptsOf } from './recognize/scripts/words.ts';
 
 /** Matches a start script that only emulates AWS. */
 const EMULATOR = /\b(?:serverless|sls|sam)\b/;

@@ -9,6 +9,7 @@ import { digestOf } from '../common/cache/cache.ts';
 import { isCompilerVariable } from './python/compiled-wheels.ts';
 import { mentionedIn } from '../common/mentions.ts';
 import { installedPackages } from '../recognize/node/installed-packages.ts';
+import { INSTALL_SCRIPTS } from '../recognize/scripts/names.ts';
 
 /**
  * Matches the variables that configure package managers and common install scripts, and flags such as CFLAGS.
@@ -20,7 +21,6 @@ const OF_TOOLS =
  * installation's step.
  */
 const IGNORED = /^(?:_|PATH|OLDPWD|SHLVL|CI|NODE_ENV|npm_config_(?:user_agent|loglevel|yes))$/;
-const SCRIPTS = ['preinstall', 'install', 'postinstall'];
 const CODE = /\.(?:[cm]?js|sh|py|gypi?)$/;
 
 /** The digests of variables, by name. The values may be credentials, so they are not stored. */
@@ -52,7 +52,9 @@ export function changedInstallerVariable(
 
 /** Returns the directories of the installed packages that have an install script. */
 export function scriptedPackages(root: string): readonly string[] {
-  return installedPackages(root).filter((at) => SCRIPTS.some((name) => manifestOf(at).scripts?.[name]));
+  return installedPackages(root).filter((at) =>
+    INSTALL_SCRIPTS.some((name) => manifestOf(at).scripts?.[name]),
+  );
 }
 
 export function codeOfPackage(directory: string): readonly string[] {

@@ -18,10 +18,10 @@ import type { Plan } from '../select/plan.ts';
 import { toolShell } from '../fetch/tool-shell.ts';
 import { PYTHON_MANIFESTS } from '../recognize/python/requirements.ts';
 import { headOf } from '../../sources/source.ts';
-import { NAMES_NODE, NAMES_PYTHON } from '../plan/choice.ts';
 import { pythonBuild } from '../fetch/python-download.ts';
 import type { Surroundings } from '../request.ts';
 import { compileModules, type Compiler, type Module } from './bytecode-cache.ts';
+import { ANY_SHELL_SCRIPT, NAMES_NODE, NAMES_PYTHON } from '../common/commands/languages.ts';
 
 const CACHE = '__pycache__';
 const IN_ENVIRONMENT = /(?:^|\/)lib\/python(3\.\d+)\/site-packages(?:\/|$)/;
@@ -96,7 +96,7 @@ function isPython({ command, entries }: Plan, taskLines: readonly string[]): boo
   const words = new Set(line.split(/[^\w./-]+/).map((word) => join(word)));
   const scripts = entries.flatMap((entry) => {
     const head = entry.kind === 'file' && words.has(entry.path) ? headOf(entry.source, SCRIPT_BYTES) : '';
-    return /^#!.*sh\b/.test(head) || entry.path.endsWith('.sh') ? head : (/^#!.*/.exec(head) ?? []);
+    return ANY_SHELL_SCRIPT.test(head) || entry.path.endsWith('.sh') ? head : (/^#!.*/.exec(head) ?? []);
   });
   const text = [line, ...scripts].join('\n').replaceAll(COMMENT, '');
   if (NAMES_PYTHON.test(text)) return true;

@@ -9,9 +9,10 @@ import type { Sources } from '../packaged.ts';
 import { GitIgnore } from '../common/git-ignore.ts';
 import { contains, pathFrom, statOf } from '../../sources/paths.ts';
 import { ownFiles } from '../../sources/own-files.ts';
-import { isForDevelopment, referencesIn } from '../common/references.ts';
-import { headOf } from '../../sources/source.ts';
+import { isForDevelopment, isNodeProgram, referencesIn } from '../common/references.ts';
 import { findModule, manifestOf } from '../../sources/manifest.ts';
+import { scriptsIn } from '../recognize/scripts/names.ts';
+import { scriptsRunBy } from '../recognize/scripts/words.ts';
 
 export interface OwnCode {
   /** The project's directory before any build, or its only file. */
@@ -23,9 +24,6 @@ export interface OwnCode {
   /** The command lines and the texts of the shell scripts that start the function. */
   readonly startTexts: readonly string[];
 }
-
-/** A script of package.json. */
-export type Script = readonly [name: string, line: string];
 
 export const CODE: RegExp =
   /\.(?:[cm]?[jt]sx?|astro|vue|svelte|coffee|py|rb|php|go|rs|java|kt|scala|clj|groovy)$/;
@@ -43,7 +41,6 @@ const HIDDEN_CODE = ['.server'];
 const BUILD_SCRIPT = /build|bundle|install|prepare|compile/;
 /** Captures the file that a script runs, as opposed to those that it gives to a compiler. */
 const RUN_FILE = /\b(?:node|tsx|ts-node|zx|python3?)(?: +-\S+)* +([^\s;&|]+)/g;
-const RUNS_SCRIPTS = /\b(?:npm|pnpm|yarn|bun|turbo|run-[sp])\b|--run\b/;
 
 /**
  * Whether a file's place or name suggests that it does not run in a sandbox.
@@ -95,7 +92,7 @@ function codeIn(root: string, isBuilt: boolean): { main: string[]; auxiliary: st
 }
 
 function isCode(file: string): boolean {
-  return CODE.test(file) || (/\/bin\/[^./]+$/.test(file) && /^#!.*\bnode\b/.test(headOf(file)));
+  return CODE.test(file) || (/\/bin\/[^./]+$/.test(file) && isNodeProgram(file));
 }
 
 /** Returns the modules that the start commands name. `node .` names the manifest's main module. */
@@ -127,23 +124,4 @@ function reachedFrom(files: readonly string[], root: string): ReadonlySet<string
     }
   }
   return reached;
-}
-
-export function scriptsIn(directory: string): Script[] {
-  return Object.entries(manifestOf(directory).scripts ?? {}).filter(([, line]) => typeof line === 'string');
-}
-
-/**
- * Returns the scripts of package.json that a text runs. That includes their `pre` and `post` scripts, and the
- * forms `npm:serve` and `serve:*`.
- */
-export function scriptsRunBy(text: string, scripts: readonly Script[]): Script[] {
-  const words = text
-    .split(/[;&|\n]/)
-    .filter((command) => RUNS_SCRIPTS.test(command))
-    .flatMap((command) => command.split(/[\s'"`()]+/))
-    .map((word) => word.replace(/^(?:npm|pnpm|yarn|bun):/, ''));
-  const isNamed = (name: string): boolean =>
-    words.some((word) => (/.\*$/.test(word) ? name.startsWith(word.replace(/\*+$/, '')) : word === name));
-  return scripts.filter(([name]) => isNamed(name) || isNamed(name.replace(/^(?:pre|post)/, '')));
 }

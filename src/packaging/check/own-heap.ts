@@ -12,7 +12,10 @@ import type { Plan } from '../select/plan.ts';
 import { factOf } from '../common/file-facts.ts';
 import { headOf } from '../../sources/source.ts';
 import { statOf } from '../../sources/paths.ts';
-import { CODE, findInOwnCode, isAuxiliary, scriptsIn, scriptsRunBy } from './own-code.ts';
+import { CODE, findInOwnCode, isAuxiliary } from './own-code.ts';
+import { ANY_SHELL_SCRIPT } from '../common/commands/languages.ts';
+import { scriptsIn } from '../recognize/scripts/names.ts';
+import { scriptsRunBy } from '../recognize/scripts/words.ts';
 
 export interface HeapSearch {
   /** The shell lines of the function's release command and background processes. */
@@ -121,7 +124,7 @@ function followStart(
       if (!isNamed(name, words)) continue;
       unvisited.delete(name);
       mentions.push([name, settingIn(file)]);
-      if (extname(name) === '.sh' || /^#!.*sh\b/.test(headOf(file)))
+      if (extname(name) === '.sh' || ANY_SHELL_SCRIPT.test(headOf(file)))
         texts.add(textOf(file).replaceAll(/^\s*#.*/gm, ''));
     }
   }

@@ -34,9 +34,7 @@ import {
   pythonWish,
 } from '../recognize/wishes.ts';
 import type { Language, Wish } from '../common/interpreter.ts';
-
-export const NAMES_PYTHON: RegExp = /\b(?:python[\d.]*|uvicorn|gunicorn|flask|fastapi|streamlit)\b|\.py\b/;
-export const NAMES_NODE: RegExp = /\b(?:node|npm|npx|yarn|pnpm|tsx)\b|\.[cm]?[jt]s\b/;
+import { NAMES_NODE, NAMES_PYTHON } from '../common/commands/languages.ts';
 
 export interface Download {
   readonly wish: Wish;

@@ -10,36 +10,14 @@
  * such as `env`, quotes and redirects do not matter.
  */
 import { basename, join } from 'node:path';
-import { shellWord } from '../../lib/text.ts';
 import { procfileLine } from './procfile.ts';
-import {
-  callsIn,
-  callsWithin,
-  isBuiltin,
-  programIndex,
-  type Call,
-  type Wrappers,
-} from '../common/commands/shell-line.ts';
-import { bunFile, replacesNode } from '../common/commands/runtime-words.ts';
+import { isBuiltin, type Call } from '../common/commands/shell-line.ts';
 import type { Project } from './project.ts';
+import { expandedCalls } from './scripts/calls.ts';
 
 const names = (...lines: readonly string[]): ReadonlySet<string> => new Set(lines.join(' ').split(' '));
 
-export const NODE_MANAGERS: ReadonlySet<string> = names('npm yarn pnpm bun');
 const NODES = names('node tsx ts-node nodemon');
-export const SCRIPT_RUNNERS: ReadonlySet<string> = names('npm-run-all run-p run-s concurrently');
-/** The programs that run their arguments as a command, each with its options that take a value. */
-const LAUNCHERS: Wrappers = new Map([
-  ['npx', ['-p', '--package']],
-  ['bunx', []],
-  ['cross-env', []],
-  ['dotenv', ['-e', '-c', '-v']],
-  ['env-cmd', ['-f', '-e']],
-  ['dumb-init', []],
-  ['tini', []],
-]);
-/** Matches the tools of frameworks that serve their own build in production. */
-const SERVES_ITSELF = /^(?:next|nuxt|nuxi)(?: |$)/;
 const UTILITIES = names('awk cat cp grep logger mkdir mv open rm sed sleep tail tee touch xdg-open');
 const FILE_SERVERS = names(
   'angular-http-server browser-sync five-server http-server httpster lite-server live-server local-web-server pushstate-server',
@@ -61,77 +39,14 @@ export function declaredLine(project: Project): string | undefined {
   return procfileLine(project.directory) ?? project.script('start');
 }
 
+/** Returns the calls of the declared command, with those of a script in place of the call that runs it. */
+export function declaredCalls(project: Project): readonly Call[] {
+  return expandedCalls(project, declaredLine(project) ?? '');
+}
+
 /** Returns the FILE of a line that does nothing but run one module on Node, such as `tsx FILE`. */
 export function plainModuleOf(line: string): string | undefined {
   return /^(?:node|tsx(?: watch)?|ts-node(?:-dev)?|nodemon) ([\w./][\w./-]*)$/.exec(line)?.[1];
-}
-
-/**
- * Returns the calls of a line. A call that runs a script of package.json is replaced by the calls of that
- * script.
- */
-export function expandedCalls(project: Project, line: string = declaredLine(project) ?? ''): readonly Call[] {
-  return callsIn(line).flatMap((call) => expanded(project, call, []));
-}
-
-/**
- * Expands one call.
- * @param callers the lines that have led to this call, by which a cycle is found
- */
-function expanded(project: Project, call: Call, callers: readonly string[]): readonly Call[] {
-  const lines = linesRunBy(project, call);
-  if (lines.length === 0 || lines.some((line) => callers.includes(line))) return [call];
-  const isParallel = call.isParallel || (lines.length > 1 && !isSequence(call));
-  return lines.flatMap((line) =>
-    callsWithin({ ...call, isParallel }, line).flatMap((inner) =>
-      expanded(project, inner, [...callers, line]),
-    ),
-  );
-}
-
-function isSequence({ words }: Call): boolean {
-  return !['run-p', 'concurrently', '-p', '--parallel'].some((word) => words.includes(word));
-}
-
-/**
- * Returns the lines that a launcher, a script runner or a package manager runs. The list is empty for any
- * other call.
- */
-function linesRunBy(project: Project, { words, directory }: Call): readonly string[] {
-  const from = (at: number): readonly string[] => [words.slice(at).map(shellWord).join(' ')];
-  // A framework's server is not replaced if the project runs it on Bun.
-  if (replacesNode(words) && words.some((word) => SERVES_ITSELF.test(project.script(word) ?? word)))
-    return [];
-  const launched = programIndex(words, LAUNCHERS);
-  if (launched > 0) return from(launched);
-  const [program = '', ...operands] = words.filter((word) => !word.startsWith('-'));
-  if (SCRIPT_RUNNERS.has(program))
-    return operands.flatMap((operand) => {
-      const scripts = scriptsMatching(project, operand).flatMap((name) => project.script(name) ?? []);
-      // Other single words are the values of options.
-      return scripts.length === 0 && (operand.includes(' ') || project.has(operand)) ? [operand] : scripts;
-    });
-  const isElsewhere =
-    directory !== '.' ||
-    words.some((word) => /^(?:-[wCF]$|--(?:workspace|prefix|filter|cwd|dir))/.test(word));
-  if (!NODE_MANAGERS.has(program) || isElsewhere) return [];
-  const [verb = '', next = ''] = operands;
-  if (['exec', 'dlx', 'x'].includes(verb)) return from(words.indexOf(next));
-  const name = verb === 'run' || verb === 'run-script' ? next : verb;
-  const script = project.script(name);
-  if (script !== undefined) return [script];
-  return program === 'npm' || name === '' || bunFile(words) !== undefined ? [] : from(words.indexOf(name));
-}
-
-/** Returns the names of the scripts that match a pattern, such as `css`, `watch:*` or `npm:css`. */
-export function scriptsMatching(project: Project, pattern: string): readonly string[] {
-  const [manager = ''] = pattern.split(':');
-  const [start = '', wildcard] = pattern
-    .slice(NODE_MANAGERS.has(manager) ? manager.length + 1 : 0)
-    .split('*');
-  return Object.keys(project.manifest.scripts ?? {}).filter((name) =>
-    wildcard === undefined ? name === start : name.startsWith(start),
-  );
 }
 
 /**
@@ -157,7 +72,7 @@ export function lastingCalls(calls: readonly Call[]): readonly Call[] {
  * of frameworks.
  */
 export function declaredServers(project: Project, line?: string): readonly Call[] {
-  const calls = expandedCalls(project, line);
+  const calls = line === undefined ? declaredCalls(project) : expandedCalls(project, line);
   const lasting = lastingCalls(calls);
   const mayLast = (call: Call): boolean => lasting.includes(call) || mayServeFirst(project, call);
   return calls.filter((call) => mayLast(call) && !isKnownTool(project, call));

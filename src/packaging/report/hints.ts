@@ -13,10 +13,12 @@ import { headTextOf, isPython, isScript } from '../../sources/source.ts';
 import { shellWord } from '../../lib/text.ts';
 import { statOf } from '../../sources/paths.ts';
 import { callsIn, programsIn, stepsOf } from '../common/commands/shell-line.ts';
-import { expandedCalls, NODE_MANAGERS, toolOf } from '../recognize/declared.ts';
+import { toolOf } from '../recognize/declared.ts';
 import type { ProjectPlan } from '../plan/kinds/kind.ts';
 import type { Project } from '../recognize/project.ts';
 import { withoutNodeManager } from '../plan/tasks/lines.ts';
+import { NODE_MANAGERS } from '../recognize/scripts/names.ts';
+import { expandedCalls } from '../recognize/scripts/calls.ts';
 
 const COMPILERS = new Set(['tsc', 'webpack', 'rollup', 'esbuild', 'babel']);
 /** The programs for which an argument `build` is a directory, and not a command. */

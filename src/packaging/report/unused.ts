@@ -16,15 +16,10 @@ import { uninstalledManifest } from '../plan/kinds/other-languages.ts';
 import type { Project } from '../recognize/project.ts';
 import { procfileEntries } from '../recognize/procfile.ts';
 import { callsIn } from '../common/commands/shell-line.ts';
-import {
-  declaredServers,
-  expandedCalls,
-  hasOwnSteps,
-  NODE_MANAGERS,
-  SCRIPT_RUNNERS,
-  scriptsMatching,
-} from '../recognize/declared.ts';
+import { declaredServers, hasOwnSteps } from '../recognize/declared.ts';
 import { declaresHandler } from '../recognize/application/servers.ts';
+import { expandedCalls, reachedScripts } from '../recognize/scripts/calls.ts';
+import { LIFE_CYCLE, NODE_MANAGERS } from '../recognize/scripts/names.ts';
 
 /**
  * The files of other platforms, each with the value of `--kind` that makes baton read it, if there is one.
@@ -74,7 +69,6 @@ const PYTHON_SCRIPTS = [
   ['pyproject.toml', 'tool', 'poetry', 'scripts'],
   ['Pipfile', 'scripts'],
 ] as const;
-const RUN_BY_INSTALL = ['preinstall', 'install', 'postinstall', 'prepare'];
 /** Matches the scripts that other platforms run. The others, such as `test`, are for development. */
 const DEPLOYMENT_SCRIPT = /^(?:(?:pre|post)?start|(?:\w+-(?:post|pre)?)?build)$/;
 
@@ -154,19 +148,11 @@ function nodeScripts(project: Project, plan: ProjectPlan): readonly Unused[] {
   const isInstalled = steps.install.some(({ shown }) =>
     shown.split(' ').some((word) => NODE_MANAGERS.has(word)),
   );
-  const used = new Set(isInstalled ? RUN_BY_INSTALL : []);
-  const addRunBy = (line: string): void => {
-    for (const name of scriptsNamedIn(project, line))
-      for (const hook of ['pre', '', 'post']) used.add(hook + name);
-  };
-  for (const line of [
-    start,
-    ...Object.values(project.tasks.commands),
-    ...steps.build.map(({ shown }) => shown),
-  ])
-    addRunBy(line);
-  for (const name of names) if (uses.includes(`script ${name}`)) used.add(name);
-  for (const name of used) addRunBy(project.script(name) ?? '');
+  const used = reachedScripts(
+    project,
+    [start, ...Object.values(project.tasks.commands), ...steps.build.map(({ shown }) => shown)],
+    [...(isInstalled ? LIFE_CYCLE : []), ...names.filter((name) => uses.includes(`script ${name}`))],
+  );
   const hintOf = (name: string): string | undefined => {
     if (name === 'prestart' && used.has('start')) return 'add "-- npm start" to run it';
     if (name === 'build' && (plan.kind === 'node' || plan.kind === 'module') && steps.build.length === 0)
@@ -189,14 +175,6 @@ function startHint(project: Project, { output }: ProjectPlan): string | undefine
   const hasSteps = expandedCalls(project, line).length > 1 && hasOwnSteps(project, line);
   const isReplaced = output.type === 'module' || output.type === 'framework';
   return isReplaced && hasSteps ? 'its other steps do not run; add "-- npm start" to run them' : undefined;
-}
-
-function scriptsNamedIn(project: Project, line: string): readonly string[] {
-  return callsIn(line).flatMap(({ words }) => {
-    const runner = words.findIndex((word) => NODE_MANAGERS.has(word) || SCRIPT_RUNNERS.has(word));
-    const operands = runner < 0 ? [] : words.slice(runner + 1).flatMap((word) => word.split(' '));
-    return operands.filter((word) => !word.startsWith('*')).flatMap((word) => scriptsMatching(project, word));
-  });
 }
 
 function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unused[] {

@@ -5,13 +5,13 @@
  */
 import { namesOf, requirementsOf } from '../recognize/python/requirements.ts';
 import { djangoProject } from '../recognize/application/django-project.ts';
-import { withScripts } from '../plan/tasks/lines.ts';
 import type { ProjectPlan } from '../plan/kinds/kind.ts';
 import type { KindName } from '../request.ts';
 import { workspaceHint } from '../plan/kinds/node.ts';
 import type { Project } from '../recognize/project.ts';
 import { unusedBy } from './unused.ts';
 import { procfileLine } from '../recognize/procfile.ts';
+import { withScripts } from '../recognize/scripts/calls.ts';
 
 const MIGRATES = /^(?:\w+:)?migrat(?:e|ions?)(?::(?:deploy|latest|run|up))?$/;
 

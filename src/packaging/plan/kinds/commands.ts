@@ -13,7 +13,8 @@ import type { Finding, Recipe, Row } from './kind.ts';
 import { otherLanguageSteps } from './other-languages.ts';
 import type { Project } from '../../recognize/project.ts';
 import { procfileLine } from '../../recognize/procfile.ts';
-import { skipsHooks, withoutNodeManager } from '../tasks/lines.ts';
+import { withoutNodeManager } from '../tasks/lines.ts';
+import { skipsHooks, soleManagerCall } from '../../recognize/scripts/names.ts';
 
 /** The row for a command that follows `--` on the command line, or is set in baton.yaml. */
 export const givenCommand: Row = {
@@ -74,7 +75,7 @@ export async function procfileRecipe(project: Project, written: string): Promise
   // so that workers need no package manager. In two cases the text alone would not do, and `npm run` is used
   // instead: the script has a `pre` script that must run first, or it reads the `npm_` variables that npm
   // sets.
-  const [, manager = '', name = ''] = /^(yarn|pnpm|bun|npm)(?: run)? ([\w:-]+)$/.exec(written) ?? [];
+  const { manager = '', name = '' } = soleManagerCall(written) ?? {};
   const hasHook = project.script(`pre${name}`) !== undefined && !skipsHooks(project, manager);
   const script = hasHook || project.script(name)?.includes('npm_') ? `npm run ${name}` : project.script(name);
   const command = withoutPythonManager(written);

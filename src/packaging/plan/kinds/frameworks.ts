@@ -25,7 +25,7 @@ import { program, type Finding, type Row, type Start } from './kind.ts';
 import type { Project } from '../../recognize/project.ts';
 import { hasHandler, hasOtherLanguage, hasServer } from '../../recognize/application/servers.ts';
 import { builtSite, FILE_SERVER } from './site.ts';
-import { declaredLine, declaredServers, expandedCalls, runsNode } from '../../recognize/declared.ts';
+import { declaredCalls, declaredLine, declaredServers, runsNode } from '../../recognize/declared.ts';
 import type { Call } from '../../common/commands/shell-line.ts';
 import { readSourceText } from '../../../config/text.ts';
 
@@ -226,7 +226,7 @@ async function hasOwnServer(project: Project, layout: Layout): Promise<boolean> 
   if (isRunnable && (line !== undefined || project.has('server.js'))) return true;
   const runsModule = (call: Call): boolean =>
     runsNode(call) && pathsOf(call).some((path) => findModule(join(project.directory, path)) !== undefined);
-  const calls = [...declaredServers(project), ...expandedCalls(project).filter(runsModule)];
+  const calls = [...declaredServers(project), ...declaredCalls(project).filter(runsModule)];
   const startsFramework = (call: Call): boolean =>
     pathsOf(call).some((path) => isOfFramework(project, layout, path));
   return !calls.every(startsFramework) || hasHandler(project);

@@ -10,12 +10,12 @@
 import { basename } from 'node:path';
 import { NO_STEPS } from '../steps/step.ts';
 import { processLines } from '../../recognize/tasks.ts';
-import { withScripts } from '../tasks/lines.ts';
 import type { Finding, Row } from './kind.ts';
 import type { Project } from '../../recognize/project.ts';
 import { hasHandler, hasPage, mayListen } from '../../recognize/application/servers.ts';
 import { procfileLine } from '../../recognize/procfile.ts';
 import { callsIn } from '../../common/commands/shell-line.ts';
+import { withScripts } from '../../recognize/scripts/calls.ts';
 
 const NAMES_OUTPUT = /\b(?:dist|build|out|lib)\//;
 

@@ -13,8 +13,8 @@ import { declaredLine } from '../../recognize/declared.ts';
 import type { Finding, Row } from './kind.ts';
 import { scriptRecipe } from './node.ts';
 import type { Project } from '../../recognize/project.ts';
-import { reachedCalls } from '../../recognize/runtime-calls.ts';
 import { declaresHandler, serverModuleOf } from '../../recognize/application/servers.ts';
+import { reachedCalls } from '../../recognize/scripts/calls.ts';
 
 type Found = Finding & { readonly line: string };
 

@@ -17,7 +17,7 @@ import { statOf } from '../../../sources/paths.ts';
 import type { Finding, Recipe, Row, Start } from './kind.ts';
 import type { Project } from '../../recognize/project.ts';
 import { hasOtherLanguage, hasPage, hasServer, pageScriptOf } from '../../recognize/application/servers.ts';
-import { expandedCalls } from '../../recognize/declared.ts';
+import { declaredCalls } from '../../recognize/declared.ts';
 
 /** The directories into which builds usually write a site. */
 const OUTPUTS = ['dist', 'build', 'out', '_site', '.output/public'];
@@ -137,7 +137,7 @@ export const bundledSite: Row = {
       project.script('build') === undefined
     )
       return undefined;
-    const calls = expandedCalls(project);
+    const calls = declaredCalls(project);
     // The project's start command, if it has one, must belong to the bundler or its development server.
     const isOwnLine = calls.length === 0 || calls.some(({ words }) => OF_BUNDLER.test(words.join(' ')));
     if (

@@ -25,7 +25,7 @@ import { invalidPath } from '../../../sources/source.ts';
 import type { Finding, Row, Start } from './kind.ts';
 import type { Project } from '../../recognize/project.ts';
 import { hasServer } from '../../recognize/application/servers.ts';
-import { expandedCalls, runsNode } from '../../recognize/declared.ts';
+import { declaredCalls, runsNode } from '../../recognize/declared.ts';
 
 /**
  * The frameworks that frameworks.ts builds for Node, even beside a wrangler file, unless `--kind` selects
@@ -74,7 +74,7 @@ export const cloudflareWorker: Row<Finding & { readonly file: string }> = {
 
 /** Whether the project starts in another way, since it may have a wrangler file beside a server for Node. */
 function hasOtherStart(project: Project): boolean {
-  const isForNode = expandedCalls(project).some(runsNode);
+  const isForNode = declaredCalls(project).some(runsNode);
   return isForNode || project.has('Procfile') || hasFramework(project);
 }
 

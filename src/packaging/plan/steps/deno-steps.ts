@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { OWN_PLATFORM } from '../../../os/machine.ts';
 import { declaredLine } from '../../recognize/declared.ts';
 import type { Project } from '../../recognize/project.ts';
-import { reachedCalls, runtimesIn } from '../../recognize/runtime-calls.ts';
+import { runtimesIn } from '../../recognize/runtime-calls.ts';
 import { statOf } from '../../../sources/paths.ts';
 import {
   DENO_CACHE,
@@ -20,6 +20,7 @@ import { denoEntry } from '../../common/commands/runtime-words.ts';
 import { nodeSteps } from './node/node-steps.ts';
 import { NODE_LOCKS } from './node/package-manager.ts';
 import { commandStep, joinedSteps, NO_STEPS, type Step, type Steps } from './step.ts';
+import { reachedCalls } from '../../recognize/scripts/calls.ts';
 
 const ENV = { NO_COLOR: '1' };
 const denoStep = (...args: readonly string[]): Step => commandStep(['deno', ...args], { env: ENV });

@@ -11,7 +11,6 @@ import { wranglerVariables } from '../../request.ts';
 import { isOnPath } from '../../../os/machine.ts';
 import type { Project } from '../../recognize/project.ts';
 import { findModule, manifestOf } from '../../../sources/manifest.ts';
-import { commandWords } from '../../recognize/node/command-words.ts';
 import { isRunnable } from '../../recognize/application/programs.ts';
 import { lacksImportedPackage, packagesMismatch } from './node/node-installed.ts';
 import { declaredDependencies, hasNodePackages } from '../../recognize/node/installed-packages.ts';
@@ -29,16 +28,18 @@ import {
   type Steps,
 } from './step.ts';
 import { callsIn, type Call } from '../../common/commands/shell-line.ts';
-import { expandedCalls, NODE_MANAGERS, withoutUtilities } from '../../recognize/declared.ts';
+import { withoutUtilities } from '../../recognize/declared.ts';
 import { workspaceOf } from '../../../sources/project-root.ts';
 import { headOf } from '../../../sources/source.ts';
 import { shellWord } from '../../../lib/text.ts';
 import { statOf } from '../../../sources/paths.ts';
+import { RUNS_NODE, RUNS_PYTHON } from '../../common/commands/languages.ts';
+import { NODE_MANAGERS } from '../../recognize/scripts/names.ts';
+import { expandedCalls } from '../../recognize/scripts/calls.ts';
+import { commandWords } from '../../recognize/scripts/words.ts';
 
 const OUTPUTS = ['dist', 'build', 'out', '.output'];
 const SCRIPT_BYTES = 8_192;
-const RUNS_NODE = /\b(?:node|npm|npx|yarn|pnpm|tsx|bunx?|deno)\b/;
-const RUNS_PYTHON = /\b(?:python3?|mkdocs|sphinx-build|pelican)\b/;
 
 /**
  * Returns the steps of a Node project, and none if it runs as it is: its output is up to date, and it has its

@@ -6,9 +6,6 @@
  * hooks of a script in package.json are its `pre` and `post` scripts.
  */
 import { delimiter, join } from 'node:path';
-import { isModernYarn } from '../../../lib/yarn.ts';
-import { workspaceOf } from '../../../sources/project-root.ts';
-import { headTextOf } from '../../../sources/source.ts';
 import { shellWord } from '../../../lib/text.ts';
 import { ancestorsOf, statOf } from '../../../sources/paths.ts';
 import type { Project } from '../../recognize/project.ts';
@@ -18,26 +15,15 @@ import { pythonEnvironment } from '../../recognize/python/virtual-environment.ts
 import { taskLabel, type Commands } from '../../request.ts';
 import { withGoPrograms } from './go-programs.ts';
 import { callsIn, programsIn, rewritten } from '../../common/commands/shell-line.ts';
-import { NODE_MANAGERS } from '../../recognize/declared.ts';
+import { managerCall, NODE_MANAGERS, skipsHooks, withHooks } from '../../recognize/scripts/names.ts';
+import { withScripts } from '../../recognize/scripts/calls.ts';
 
 const NAMES_MANAGER = /\b(?:yarn|pnpm|bun)\b/;
-const VERBS = new Set(['run', 'exec', 'dlx', 'x']);
 /** The commands of the managers themselves, which are neither scripts nor programs. */
 const OWN_COMMANDS = new Set(['install', 'add', 'workspace', 'workspaces', 'recursive']);
 /** Matches a script that changes its shell, or would change the meaning of a list that is joined by `&&`. */
 const NEEDS_OWN_SHELL = /\b(?:cd|export|exit)\b|;|\|\||(?<![&>])&(?![&>])/;
-const LOCK_HEAD_BYTES = 512;
 const BUILD_TOOLS = new Set(['uv', 'poetry', 'pipenv', 'pdm', 'hatch', 'go', 'cargo', 'mvn', 'gradle']);
-
-interface ManagerCall {
-  readonly manager: string;
-  /** The verb, such as `run`. It is empty if the call omits it. */
-  readonly verb: string;
-  /** The name of the script or program. */
-  readonly name: string;
-  /** The number of words before the arguments. */
-  readonly count: number;
-}
 
 /**
  * Returns the project's commands in the form that workers can run.
@@ -49,13 +35,6 @@ export function runnableCommands(project: Project, hasEnvironment: boolean): Com
     return [name, hasEnvironment ? withoutPythonManager(line) : line] as const;
   });
   return Object.fromEntries(entries);
-}
-
-function managerCall([manager = '', first = '-', second = '-']: readonly string[]): ManagerCall | undefined {
-  const call = VERBS.has(first)
-    ? { verb: first, name: second, count: 3 }
-    : { verb: '', name: first, count: 2 };
-  return NODE_MANAGERS.has(manager) && !call.name.startsWith('-') ? { manager, ...call } : undefined;
 }
 
 /**
@@ -80,9 +59,9 @@ export function withoutNodeManager(project: Project, line: string, callers: read
     }
     const count = call.count + (words[call.count] === '--' ? 1 : 0);
     const args = written.slice(count);
-    const scripts = ['pre', '', 'post'].flatMap((hook) => {
-      const script = project.script(hook + name);
-      return script === undefined ? [] : [hook === '' ? [script, ...args].join(' ') : script];
+    const scripts = withHooks(name).flatMap((one) => {
+      const script = project.script(one);
+      return script === undefined ? [] : [one === name ? [script, ...args].join(' ') : script];
     });
     if (scripts.length > 1 && skipsHooks(project, manager)) return undefined;
     if (!isInserted(project, scripts) || callers.includes(name) || others.length > 0)
@@ -103,26 +82,6 @@ function isInserted(project: Project, scripts: readonly string[]): boolean {
   const text = scripts.join(' && ');
   const needsShells = scripts.length > 1 && NEEDS_OWN_SHELL.test(text);
   return NAMES_MANAGER.test(withScripts(project, text)) && !needsShells && !text.includes('npm_');
-}
-
-/** Whether the manager runs a script without its `pre` and `post` scripts, unlike npm. */
-export function skipsHooks({ directory }: Project, manager: string): boolean {
-  const root = workspaceOf(directory) ?? directory;
-  const lock = join(root, 'yarn.lock');
-  const head = statOf(lock)?.isFile() === true ? headTextOf(lock, LOCK_HEAD_BYTES) : '';
-  return manager === 'yarn' && isModernYarn(manifestOf(root).packageManager, head);
-}
-
-/**
- * Returns the line, followed by the scripts of package.json that it runs, at any depth. The text is for
- * searching, and not for running.
- */
-export function withScripts(project: Project, line: string): string {
-  const texts = new Set([line]);
-  for (const text of texts)
-    for (const { name } of callsIn(text).flatMap(({ words }) => managerCall(words) ?? []))
-      for (const hook of ['pre', '', 'post']) texts.add(project.script(hook + name) ?? line);
-  return [...texts].join(' && ');
 }
 
 /**

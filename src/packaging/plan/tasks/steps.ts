@@ -13,7 +13,7 @@ import { otherLanguageSteps } from '../kinds/other-languages.ts';
 import type { Project } from '../../recognize/project.ts';
 import { withoutPythonManager } from '../commands/start-command.ts';
 import { withGoPrograms, type GoProgram } from './go-programs.ts';
-import { withScripts } from './lines.ts';
+import { withScripts } from '../../recognize/scripts/calls.ts';
 
 /**
  * Returns the recipe that `plan` gives, with the steps of the tasks added. A build runs in a copy of the

@@ -7,6 +7,7 @@ import { workspaceOf } from '../../../sources/project-root.ts';
 import { headOf } from '../../../sources/source.ts';
 import { isBunRuntime } from '../../common/commands/runtime-words.ts';
 import { programsIn } from '../../common/commands/shell-line.ts';
+import { ownTarget } from '../scripts/names.ts';
 
 /** The programs that workers are assumed to have. */
 const SYSTEM = new Set(['node', 'npm', 'npx', 'sh', 'bash', 'env', 'python', 'python3', 'deno']);
@@ -30,8 +31,8 @@ export function isRunnable(directory: string, line: string, callers: readonly st
   // package of the workspace is not examined, and counts as runnable. A cycle of scripts does not, nor does a
   // line that needs the real tool: a bare `yarn`, which installs.
   if (STAND_INS.has(program) && !existsSync(join(directory, 'node_modules/.bin', program))) {
-    const name = args.find((word) => word !== 'run' && word !== 'exec') ?? '';
-    if (/^(?:workspaces?$|-[CFr]$|--(?:filter|dir|cwd|recursive))/.test(name)) return true;
+    const name = ownTarget(args);
+    if (name === undefined) return true;
     const script = manifestOf(directory).scripts?.[name];
     if (script === undefined && isBunRuntime([program, ...args])) return true;
     if (name === '' || isModuleFile(name) || callers.includes(name)) return false;

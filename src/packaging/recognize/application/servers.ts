@@ -15,7 +15,7 @@ import { exportOf, mainOf, MODULE_EXTENSIONS } from '../../../sources/manifest.t
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { isRunnable, onlyProgram } from './programs.ts';
 import type { Project } from '../project.ts';
-import { declaredLine, declaredServers, expandedCalls, runsNode, toolOf } from '../declared.ts';
+import { declaredCalls, declaredLine, declaredServers, runsNode, toolOf } from '../declared.ts';
 
 /** The usual names of a first module, in order of preference. */
 const FIRST_MODULES = ['index', 'main', 'handler', 'src/index', 'src/main'];
@@ -100,7 +100,7 @@ export async function hasServer(project: Project, hasBuiltSite = false): Promise
   if (project.request.kind === 'site') return false;
   const { directory } = project;
   const line = declaredLine(project) ?? '';
-  const calls = expandedCalls(project);
+  const calls = declaredCalls(project);
   // A start script that serves a finished build counts as a server if it can run as it is, no build is asked
   // for, and the project has no entry.
   const servesBuild =

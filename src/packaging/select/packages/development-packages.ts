@@ -23,7 +23,6 @@ import { ownFiles, sitePackages } from '../../../sources/own-files.ts';
 import { membersOf, workspaceOf } from '../../../sources/project-root.ts';
 import { isNodeProgram, MAX_SCANNED_BYTES, referencesIn } from '../../common/references.ts';
 import { codeOf, isPython, isScript, linesOf } from '../../../sources/source.ts';
-import { commandWords, isRun, reachOf } from '../../recognize/node/command-words.ts';
 import {
   findPackage,
   installedPackages,
@@ -37,6 +36,8 @@ import { loadedByRunner, nodemonLines, RUNNERS } from './runners.ts';
 import { UsedPackages } from './used-packages.ts';
 import { productionPackages } from '../../build/node/production-packages.ts';
 import type { WorkCopy } from '../../common/commands/work-copy.ts';
+import { NODE_MANAGERS } from '../../recognize/scripts/names.ts';
+import { commandWords, isRun, reachOf } from '../../recognize/scripts/words.ts';
 
 /** Matches the caches of build tools, which are left out after a build. */
 const CACHE = /\/(?:node_modules\/\.(?:cache|vite[^/]*|astro)|\.next\/cache|\.svelte-kit)$/;
@@ -344,7 +345,7 @@ function namesIn(file: string, home: string, isBuilt: boolean): readonly string[
   const spawns = imports.some((name) => /^(?:node:)?child_process$|^execa$/.test(name));
   const own = spawns ? texts.flatMap((text) => text.split(/\s+/)) : [];
   // After a build, a module that runs a script of package.json is usually a part of that build.
-  const runsScripts = !isBuilt && own.some((word) => /^(?:npm|pnpm|yarn|bun)$/.test(word));
+  const runsScripts = !isBuilt && own.some((word) => NODE_MANAGERS.has(word));
   const words = runsScripts ? commandWords(home, own) : new Set(own);
   // A scope may be a separate part of a path, and Express loads a view engine by a template's extension.
   const isNamed = (name: string): boolean =>

@@ -16,7 +16,6 @@ import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import type { BatonError } from '../../../lib/errors.ts';
 import type { Tree } from '../tree.ts';
-import { commandWords, reachOf } from '../../recognize/node/command-words.ts';
 import { IgnoredFiles } from './ignored-files.ts';
 import { IgnoredReaders } from './ignored-readers.ts';
 import { contains, directoryOf, pathFrom, statOf } from '../../../sources/paths.ts';
@@ -31,6 +30,7 @@ import { namesDatabase } from '../../common/signs-of-state.ts';
 import { keysText } from '../../../lib/wording.ts';
 import type { FoundFiles } from '../../common/variable-files.ts';
 import type { Copy } from '../../common/commands/work-copy.ts';
+import { commandWords, reachOf } from '../../recognize/scripts/words.ts';
 
 /** The reasons for which a file of a build's output is private by itself, whatever it was copied from. */
 const SETTINGS: ReadonlySet<Reason> = new Set(['project file', 'settings', 'sets a secret']);

@@ -31,8 +31,8 @@ import { demandInterpreter, searchPath } from '../../plan/commands/start-command
 import { Tree } from '../tree.ts';
 import { namesApp } from '../../common/variable-files.ts';
 import { packagesOutside } from './workspace.ts';
+import { RUNS_MODULES } from '../../common/commands/languages.ts';
 
-const RUNS_NODE = /\b(?:node|npm|npx|tsx|deno)\b|\.[cm]?[jt]s\b/;
 /** Matches the files that Node and tsx read in the directories above a module. */
 const INHERITED = /^(?:package|tsconfig.*)\.json$/;
 /** Matches the packages that a build has installed. */
@@ -173,7 +173,8 @@ function directoryProgram(
     demandInterpreter(join(shown, program), join(home, program));
   const python = pythonNeeds(home);
   const line = command.join(' ').replaceAll('node_modules', '');
-  const isNode = RUNS_NODE.test(line) || (existsSync(join(home, 'package.json')) && !/\bpython/.test(line));
+  const isNode =
+    RUNS_MODULES.test(line) || (existsSync(join(home, 'package.json')) && !/\bpython/.test(line));
   const named = new NamedFiles({ home, isLoaded: true, isOutsideOnly: true });
   named.scan(codeIn(home).filter((file) => isNode || isPython(file)));
   for (const [word] of line.matchAll(/(?<=^|[\s='"])\.\.\/[^\s'":;]+/g))

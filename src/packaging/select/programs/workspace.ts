@@ -20,8 +20,8 @@ import type { Needs } from '../plan.ts';
 import { workspaceOf } from '../../../sources/project-root.ts';
 import { shellWord } from '../../../lib/text.ts';
 import type { Filter, Tree } from '../tree.ts';
-import { commandWords, isRun } from '../../recognize/node/command-words.ts';
 import { loadedByRunner, nodemonLines, RUNNERS } from '../packages/runners.ts';
+import { commandWords, isRun } from '../../recognize/scripts/words.ts';
 
 /**
  * Returns the files to add to the artifact, and the shell command that sets the PATH. The result is undefined

@@ -19,6 +19,7 @@ import { commandStep, foreignPackagesStep, type Step, type Steps } from '../step
 import { managerOf, NODE_LOCKS } from './package-manager.ts';
 import { commandText } from '../../../../lib/text.ts';
 import type { RunOptions } from '../../../common/commands/work-copy.ts';
+import { LIFE_CYCLE } from '../../../recognize/scripts/names.ts';
 
 /**
  * The install scripts that may compile a project which has no build script. They then also run as its build,
@@ -28,7 +29,6 @@ const HOOKS = ['postinstall', 'prepare'];
 /** Matches an install script that only runs one well-known tool, and so does not compile the project. */
 const NO_BUILD =
   /^(?:npx )?(?:husky|simple-git-hooks|lefthook|only-allow|patch-package|prisma generate)\b[^&;]*$/;
-const LIFE_CYCLE = ['preinstall', 'install', ...HOOKS];
 /**
  * The scripts that baton cannot repeat alone, because whether and when an installation runs them depends on
  * the manager and its version.
