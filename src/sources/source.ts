@@ -50,10 +50,16 @@ export function headTextOf(file: string, bytes: number): string {
   return decodeLeniently(Buffer.from(headOf(file, bytes), 'latin1'));
 }
 
+/** Returns a file's text, which is empty if the file is missing or a directory. */
+export function textIfFile(file: string): string {
+  return statOf(file)?.isFile() === true ? readSourceText(file) : '';
+}
+
 /** Returns a file's lines, without empty ones and the comments after #. A missing file has none. */
 export function linesOf(file: string): readonly string[] {
-  const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
-  return text.split('\n').flatMap((line) => line.replace(/(?:^|\s)#.*/s, '').trim() || []);
+  return textIfFile(file)
+    .split('\n')
+    .flatMap((line) => line.replace(/(?:^|\s)#.*/s, '').trim() || []);
 }
 
 /** Returns the first bytes of a file, as one character each. */

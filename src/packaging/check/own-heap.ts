@@ -16,6 +16,7 @@ import { CODE, findInOwnCode, isAuxiliary } from './own-code.ts';
 import { ANY_SHELL_SCRIPT } from '../common/commands/languages.ts';
 import { scriptsIn } from '../recognize/scripts/names.ts';
 import { scriptsRunBy } from '../recognize/scripts/words.ts';
+import { ANY_ENV_FILE, LOOSE_TEMPLATE } from '../common/env-names.ts';
 
 export interface HeapSearch {
   /** The shell lines of the function's release command and background processes. */
@@ -33,8 +34,6 @@ type Mention = readonly [shown: string, setting: string | undefined];
  * The bytes that are read of a file. They are many, because a bundle has the project's own code at its end.
  */
 const READ_BYTES = 67_108_864;
-const ENV_FILE = /^\.?env(?:[._-]|$)|\.env(?:\.|$)|^\.(?:envrc|flaskenv)$/;
-const TEMPLATE = /[._-](?:example|sample|template|dist)\b/;
 const DOCUMENT = /\.(?:mdx?|rst|adoc|txt|html?)$/;
 
 /**
@@ -95,7 +94,9 @@ function packagedFiles(entries: readonly Entry[]): ReadonlyMap<string, string> {
 function isEnvFile(path: string): boolean {
   const name = basename(path);
   return (
-    ENV_FILE.test(name) && ![TEMPLATE, DOCUMENT, CODE].some((other) => other.test(name)) && !isAuxiliary(path)
+    ANY_ENV_FILE.test(name) &&
+    ![LOOSE_TEMPLATE, DOCUMENT, CODE].some((other) => other.test(name)) &&
+    !isAuxiliary(path)
   );
 }
 

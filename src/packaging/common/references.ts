@@ -78,6 +78,11 @@ export function isNodeProgram(file: string): boolean {
   return extname(file) === '' && /^#!.*\bnode\b/.test(headOf(file));
 }
 
+/** Whether a path is in a directory whose files are usually for browsers. */
+export function isForBrowsers(path: string): boolean {
+  return /(?:^|\/)(?:public|static|assets|client)\//.test(path);
+}
+
 /**
  * Whether a file is named like a test or like the configuration of a common tool, which do not run in a
  * sandbox.

@@ -9,12 +9,10 @@
  */
 import { dirname, join, relative } from 'node:path';
 import semver from 'semver';
-import { parse } from 'smol-toml';
-import { readSourceText } from '../../config/text.ts';
-import { valueAt } from './python/requirements.ts';
-import { ancestorsOf, contains, statOf } from '../../sources/paths.ts';
+import { dataIfValid, valueAt } from './python/requirements.ts';
+import { ancestorsOf, contains } from '../../sources/paths.ts';
 import { projectRoot, workspaceOf } from '../../sources/project-root.ts';
-import { invalidPath } from '../../sources/source.ts';
+import { invalidPath, textIfFile } from '../../sources/source.ts';
 import { manifestOf, type Manifest } from '../../sources/manifest.ts';
 import type { Wish } from '../common/interpreter.ts';
 
@@ -99,7 +97,7 @@ export function closestNode({ range }: Wish, to: string): { major: number; range
 }
 
 export function pythonWish(directory: string): Wish | undefined {
-  const [project, pipfile] = ['pyproject.toml', 'Pipfile'].map((name) => tomlOf(join(directory, name)));
+  const [project, pipfile] = ['pyproject.toml', 'Pipfile'].map((name) => dataIfValid(directory, name));
   const pins = [
     ['.python-version', firstLine(join(directory, '.python-version'))],
     ['runtime.txt', firstLine(join(directory, 'runtime.txt'))],
@@ -198,19 +196,6 @@ function byDistance(lowest: number, own: number): readonly number[] {
 
 /** Returns a file's first line that is neither blank nor a comment. It is empty if there is no such file. */
 export function firstLine(file: string): string {
-  const lines = textOf(file).split('\n');
+  const lines = textIfFile(file).split('\n');
   return lines.map((line) => line.replace(/#.*/s, '').trim()).find(Boolean) ?? '';
-}
-
-/** Parses a TOML file, and ignores an invalid one, because the installation reports that. */
-function tomlOf(file: string): unknown {
-  try {
-    return parse(textOf(file));
-  } catch {
-    return undefined;
-  }
-}
-
-function textOf(file: string): string {
-  return statOf(file)?.isFile() === true ? readSourceText(file) : '';
 }

@@ -3,9 +3,7 @@
  * and starting it does not use. Another platform might run them. So `--plan` shows them, often with a hint,
  * and a deployment prints the notable ones (package-path.ts).
  */
-import { basename, join } from 'node:path';
-import { parse as parseToml } from 'smol-toml';
-import { readSourceText } from '../../config/text.ts';
+import { basename } from 'node:path';
 import { isProcessName } from '../../lib/ids.ts';
 import { isMap } from '../../lib/objects.ts';
 import { unusedFileHint } from '../recognize/platforms/foreign-files.ts';
@@ -20,6 +18,7 @@ import { declaredServers, hasOwnSteps } from '../recognize/declared.ts';
 import { declaresHandler } from '../recognize/application/servers.ts';
 import { expandedCalls, reachedScripts } from '../recognize/scripts/calls.ts';
 import { LIFE_CYCLE, NODE_MANAGERS } from '../recognize/scripts/names.ts';
+import { dataIfValid, valueAt } from '../recognize/python/requirements.ts';
 
 /**
  * The files of other platforms, each with the value of `--kind` that makes baton read it, if there is one.
@@ -181,7 +180,7 @@ function pythonScripts(project: Project, { start }: ProjectPlan): readonly Unuse
   const calls = [start, ...Object.values(project.tasks.commands)].flatMap((line) => callsIn(line));
   const words = new Set(calls.flatMap((call) => call.words.map((word) => basename(word))));
   return PYTHON_SCRIPTS.filter(([file]) => project.has(file)).flatMap(([file, ...path]) => {
-    const table = path.reduce((at: unknown, key) => (isMap(at) ? at[key] : undefined), tomlOf(project, file));
+    const table = valueAt(dataIfValid(project.directory, file), ...path);
     return Object.keys(isMap(table) ? table : {})
       .filter((name) => !words.has(name))
       .map((name): Unused => ({ type: 'script', name, file }));
@@ -201,15 +200,6 @@ function unreadLocks(project: Project): readonly Unused[] {
     file: name,
     hint,
   }));
-}
-
-/** Parses a TOML file, and ignores an invalid one, because the installation reports that. */
-function tomlOf({ directory }: Project, file: string): unknown {
-  try {
-    return parseToml(readSourceText(join(directory, file)));
-  } catch {
-    return undefined;
-  }
 }
 
 function platformFiles(project: Project, plan: ProjectPlan): readonly Unused[] {

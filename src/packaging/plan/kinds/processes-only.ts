@@ -16,8 +16,7 @@ import { hasHandler, hasPage, mayListen } from '../../recognize/application/serv
 import { procfileLine } from '../../recognize/procfile.ts';
 import { callsIn } from '../../common/commands/shell-line.ts';
 import { withScripts } from '../../recognize/scripts/calls.ts';
-
-const NAMES_OUTPUT = /\b(?:dist|build|out|lib)\//;
+import { NAMES_OUTPUT } from '../../common/output-directories.ts';
 
 /**
  * The row for such a function. `kinds` is empty, because no value of `--kind` selects it. It has no steps of

@@ -18,9 +18,8 @@ import type { Finding, Recipe, Row, Start } from './kind.ts';
 import type { Project } from '../../recognize/project.ts';
 import { hasOtherLanguage, hasPage, hasServer, pageScriptOf } from '../../recognize/application/servers.ts';
 import { declaredCalls } from '../../recognize/declared.ts';
+import { SITE_OUTPUTS } from '../../common/output-directories.ts';
 
-/** The directories into which builds usually write a site. */
-const OUTPUTS = ['dist', 'build', 'out', '_site', '.output/public'];
 const BUNDLERS = ['webpack', 'rollup', '@rspack/core', '@rsbuild/core'];
 const OF_BUNDLER = /webpack|rollup|rspack|rsbuild|\bserve\b|\bdev\b/;
 export const FILE_SERVER = 'baton’s server for static files';
@@ -35,7 +34,7 @@ export function builtSite(built: Project, places: readonly string[] = []): Site 
   // The project may be a site of its own pages, to which the build has only added more. A directory with new
   // pages is then a part of that site, and not the site itself.
   const written = places.length === 0 && siteInPlace(built) !== undefined ? [] : writtenPlaces(built);
-  const place = [...places, ...OUTPUTS, ...written].find(
+  const place = [...places, ...SITE_OUTPUTS, ...written].find(
     (at) => built.has(`${at}/index.html`) || built.has(`${at}/200.html`),
   );
   return place === undefined ? undefined : { kind: 'site', directory: join(built.directory, place) };

@@ -14,9 +14,8 @@ import { isLeftOut } from '../../../sources/left-out.ts';
 import { isDependencies } from '../../../sources/own-files.ts';
 import type { AssetsKey } from '../../request.ts';
 import type { Steps } from './step.ts';
+import { GENERATOR_OUTPUT } from '../../common/output-directories.ts';
 
-/** Matches the names of the directories into which generators write. */
-const OUTPUT = /^_?(?:dist|build|out|output|site|public|www|html|book|browser)$/;
 /** Matches the names of directories that a build may read, and those of reports. */
 const INPUT =
   /^(?:src|content|pages|_?(?:templates|layouts|includes)|themes?|static|assets|vendor|coverage|htmlcov)$/;
@@ -37,7 +36,9 @@ export function withoutEarlierSite(directory: string, assets: AssetsKey | undefi
     isWithheld(at) || git.ignoresAll(join(home, relative(directory, at)));
   const declared = declaredBy(assets, directory);
   const found = declared ?? directoriesWithPage(directory);
-  const usual = found.filter((at) => declared !== undefined || OUTPUT.test(basename(at))).filter(isEarlier);
+  const usual = found
+    .filter((at) => declared !== undefined || GENERATOR_OUTPUT.test(basename(at)))
+    .filter(isEarlier);
   // A directory of another name counts only at the top, and if no other can be the site.
   const sites = (
     usual.length > 0 ? usual : found.filter((at) => dirname(at) === directory).filter(isEarlier)
@@ -65,7 +66,7 @@ function directoriesWithPage(directory: string, depth = 1): readonly string[] {
     const at = join(directory, entry.name);
     if (!entry.isDirectory() || INPUT.test(entry.name) || isDependencies(at) || isLeftOut(at)) return [];
     if (['index.html', '200.html'].some((name) => existsSync(join(at, name)))) {
-      const isSource = depth < MAX_DEPTH && !OUTPUT.test(entry.name);
+      const isSource = depth < MAX_DEPTH && !GENERATOR_OUTPUT.test(entry.name);
       return [at, ...(isSource ? directoriesWithPage(at, depth + 1) : [])];
     }
     return depth < MAX_DEPTH ? directoriesWithPage(at, depth + 1) : [];

@@ -13,7 +13,11 @@ import type { Project } from '../../recognize/project.ts';
 import { findModule, manifestOf } from '../../../sources/manifest.ts';
 import { isRunnable } from '../../recognize/application/programs.ts';
 import { lacksImportedPackage, packagesMismatch } from './node/node-installed.ts';
-import { declaredDependencies, hasNodePackages } from '../../recognize/node/installed-packages.ts';
+import {
+  declaredDependencies,
+  hasNodePackages,
+  hasPlugAndPlay,
+} from '../../recognize/node/installed-packages.ts';
 import { nodeSteps } from './node/node-steps.ts';
 import { denoSteps, isDenoInstallation, needsDeno, withDenoDownloads } from './deno-steps.ts';
 import { pythonSteps, pythonToolSteps } from './python/steps.ts';
@@ -37,8 +41,8 @@ import { RUNS_NODE, RUNS_PYTHON } from '../../common/commands/languages.ts';
 import { NODE_MANAGERS } from '../../recognize/scripts/names.ts';
 import { expandedCalls } from '../../recognize/scripts/calls.ts';
 import { commandWords } from '../../recognize/scripts/words.ts';
+import { SERVER_OUTPUTS } from '../../common/output-directories.ts';
 
-const OUTPUTS = ['dist', 'build', 'out', '.output'];
 const SCRIPT_BYTES = 8_192;
 
 /**
@@ -103,7 +107,7 @@ export async function stepsForLine(project: Project, line: string): Promise<Step
   const name = only && moduleOf(only);
   const entry = name === undefined ? undefined : findModule(join(project.directory, name));
   const output =
-    name ?? OUTPUTS.find((at) => only?.words.slice(1).some((word) => join(word).split('/')[0] === at));
+    name ?? SERVER_OUTPUTS.find((at) => only?.words.slice(1).some((word) => join(word).split('/')[0] === at));
   const isMissing =
     output !== undefined && entry === undefined && (name !== undefined || !project.has(output));
   const isUnbuilt = isMissing && project.script('build') !== undefined;
@@ -124,7 +128,7 @@ export function lacksTool({ directory }: Project, line = ''): boolean {
  */
 function needsLinkedPrograms(project: Project, line: string): boolean {
   const { directory } = project;
-  if (statOf(join(workspaceOf(directory) ?? directory, '.pnp.cjs')) === undefined) return false;
+  if (!hasPlugAndPlay(workspaceOf(directory) ?? directory)) return false;
   return withoutUtilities(expandedCalls(project, line)).some(
     ({ words: [program = ''] }) =>
       !NODE_MANAGERS.has(program) &&

@@ -14,7 +14,9 @@ import { headOf, headTextOf } from '../../../sources/source.ts';
 import { findModule, manifestOf } from '../../../sources/manifest.ts';
 import { packageOf, withDependencies } from '../../recognize/node/installed-packages.ts';
 import { mentionedIn } from '../../common/mentions.ts';
-import { buildScripts, USUAL_OUTPUTS } from './node/node-steps.ts';
+import { buildScripts } from './node/node-steps.ts';
+import { USUAL_OUTPUTS } from '../../common/output-directories.ts';
+import { DOTENV_FILE } from '../../common/env-names.ts';
 
 /** The files that show the time of the last build, for frameworks that write to hidden directories. */
 const HIDDEN_OUTPUTS = ['.next/BUILD_ID', '.output/server/index.mjs'];
@@ -29,7 +31,6 @@ const BESIDE_OUTPUT = /^(?:[^/]*\.(?:json|lockb?|ya?ml)|server\.[cm]?js|(?:publi
 /** Matches the hidden files that bundlers read, and that Git often ignores. */
 const SETTINGS =
   /^\.(?:env(?:\.(?!example|sample|template|test|development).+)?|(?:babel|swc|postcss|browserslist|parcel)rc.*)$/;
-const ENV_FILE = /^\.env(?:\..+)?$|\.env$/;
 /** Matches the variables that frameworks put into their output. */
 const PUBLIC_VARIABLE = /^(?:VITE|REACT_APP|VUE_APP|GATSBY|NEXT_PUBLIC|EXPO_PUBLIC)_/;
 /**
@@ -65,7 +66,8 @@ export function isStaleOnlyForVariables(
   entries: readonly string[],
   envFiles: readonly string[],
 ): boolean {
-  const isOfVariables = (file: string): boolean => ENV_FILE.test(basename(file)) || envFiles.includes(file);
+  const isOfVariables = (file: string): boolean =>
+    DOTENV_FILE.test(basename(file)) || envFiles.includes(file);
   const withoutVariables = (at: string, modules: readonly string[]): PackageFiles => {
     const files = filesOf(at, modules);
     // Creating a file also changes the time of its directory.

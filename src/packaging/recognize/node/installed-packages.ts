@@ -1,7 +1,7 @@
 /** Finds a project's installed Node packages, and follows their declared dependencies. */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { manifestOf } from '../../../sources/manifest.ts';
+import { manifestOf, type Manifest } from '../../../sources/manifest.ts';
 import { ancestorsOf, entriesOf } from '../../../sources/paths.ts';
 import { membersOf, workspaceOf } from '../../../sources/project-root.ts';
 import type { Project } from '../project.ts';
@@ -75,6 +75,11 @@ export function declaredDependencies(directory: string): readonly string[] {
   return [directory, ...membersOf(directory)].flatMap((at) => Object.keys(manifestOf(at).dependencies ?? {}));
 }
 
+/** Whether Yarn's Plug'n'Play has installed packages at this root, which then has no node_modules. */
+export function hasPlugAndPlay(root: string): boolean {
+  return existsSync(join(root, '.pnp.cjs'));
+}
+
 /**
  * Whether the packages in package.json seem to be installed, or there are none. Any node_modules or .pnp.cjs
  * in the project or at the root of its workspace counts as an installation.
@@ -84,7 +89,7 @@ export function hasNodePackages({ directory, packages }: Project): boolean {
   const dependencies = declaredDependencies(directory);
   const needed = dependencies.length > 0 ? dependencies : [...packages];
   return (
-    places.some((at) => existsSync(join(at, 'node_modules')) || existsSync(join(at, '.pnp.cjs'))) ||
+    places.some((at) => existsSync(join(at, 'node_modules')) || hasPlugAndPlay(at)) ||
     needed.every((name) => locatePackage(name, directory) !== undefined)
   );
 }
@@ -101,11 +106,19 @@ export function withDependencies(directories: readonly string[]): ReadonlySet<st
  * but not `devDependencies`.
  */
 export function dependenciesOf(directory: string): readonly string[] {
-  const { name, dependencies, optionalDependencies, peerDependencies } = manifestOf(directory);
+  return neededNames(manifestOf(directory)).flatMap((one) => findPackage(one, directory) ?? []);
+}
+
+/** Returns the names of the packages that a package may load at run time. */
+export function neededNames({
+  name,
+  dependencies,
+  optionalDependencies,
+  peerDependencies,
+}: Manifest): readonly string[] {
   const names = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
   // `prisma generate` writes the client into this directory.
-  if (name === '@prisma/client') names.push('.prisma');
-  return names.flatMap((one) => findPackage(one, directory) ?? []);
+  return name === '@prisma/client' ? [...names, '.prisma'] : names;
 }
 
 /**

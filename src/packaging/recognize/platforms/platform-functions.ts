@@ -8,8 +8,8 @@
 import { basename, extname, join, relative } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { BatonError } from '../../../lib/errors.ts';
-import { entriesOf, statOf } from '../../../sources/paths.ts';
-import { invalidPath } from '../../../sources/source.ts';
+import { entriesOf } from '../../../sources/paths.ts';
+import { invalidPath, textIfFile } from '../../../sources/source.ts';
 import { shellWord } from '../../../lib/text.ts';
 import { ModuleSyntax } from '../node/module-syntax.ts';
 import { nameOf } from '../../../lambda-projects/function-name.ts';
@@ -79,7 +79,7 @@ function netlifyFunctions(shown: string): PlatformFunctions | undefined {
  */
 export function netlifyConfig(directory: string): Readonly<Record<string, unknown>> {
   const file = join(directory, 'netlify.toml');
-  const text = statOf(file)?.isFile() === true ? readSourceText(file) : '';
+  const text = textIfFile(file);
   try {
     return parseToml(text);
   } catch (error) {

@@ -201,6 +201,15 @@ export function readData(directory: string, name: string): unknown {
   }
 }
 
+/** Like `readData`, but ignores an invalid file, because the installation reports that. */
+export function dataIfValid(directory: string, name: string): unknown {
+  try {
+    return readData(directory, name);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns the value at a path of keys in nested tables, or undefined if there is none. */
 export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce((outer, key) => (isMap(outer) ? outer[key] : undefined), value);

@@ -21,10 +21,11 @@ import { dataFilesOf, wordsOf } from '../private/data-files.ts';
 import { codeIn } from '../../common/named-files.ts';
 import { ownFiles, sitePackages } from '../../../sources/own-files.ts';
 import { membersOf, workspaceOf } from '../../../sources/project-root.ts';
-import { isNodeProgram, MAX_SCANNED_BYTES, referencesIn } from '../../common/references.ts';
+import { isForBrowsers, isNodeProgram, MAX_SCANNED_BYTES, referencesIn } from '../../common/references.ts';
 import { codeOf, isPython, isScript, linesOf } from '../../../sources/source.ts';
 import {
   findPackage,
+  hasPlugAndPlay,
   installedPackages,
   packageOf,
   withDependencies,
@@ -62,8 +63,6 @@ const ONE_PACKAGE = /node_modules\/?(?:['"`]\s*[,+]\s*['"`]\/?)?(?<=['"`/])((?:@
 /** Matches code such as `express.static(__dirname)`, whose pages may load any package. */
 const WHOLE_DIRECTORY =
   /\b(?:static|serveStatic|sirv)\(\s*(?:__dirname|import\.meta\.dirname|process\.cwd\(\)|['"]\.\/?['"])\s*[,)]/;
-/** Matches the directories whose scripts are for browsers. */
-const FOR_BROWSERS = /(?:^|\/)(?:public|static|assets|client)\//;
 /** Matches a line of pyproject.toml or a Pipfile that declares development dependencies. */
 const PYTHON_TOOLS =
   /^(?:\[dependency-groups\]|\[dev-packages\]|\[tool\.poetry\.(?:dev-|group\.)|dev-dependencies\s*=)/;
@@ -116,7 +115,7 @@ export function developmentFiles(
     return { ...keepAll('a command or a variable names node_modules'), needsAllTools: true };
   const runsTypes = run.some((name) => name !== 'nodemon');
   const code = isBundled ? [] : serverCode(directory, homes, words, runsTypes);
-  const open = code.find((file) => !FOR_BROWSERS.test(relative(directory, file)) && mayLoadAny(file));
+  const open = code.find((file) => !isForBrowsers(relative(directory, file)) && mayLoadAny(file));
   if (open !== undefined && tools.length > 0)
     return {
       ...keepAll(`baton cannot tell which packages ${relative(directory, open)} loads`),
@@ -266,7 +265,7 @@ export function inseparableNotices(directory: string): readonly string[] {
       entriesOf(directory).some(({ name }) => /^requirements[._-](?:dev|test)|^dev-requirements/.test(name));
     if (hasTools) return [`${notice(environment)}; --build leaves them out`];
   }
-  const isZipped = existsSync(join(directory, '.pnp.cjs')) && existsSync(join(directory, '.yarn/cache'));
+  const isZipped = hasPlugAndPlay(directory) && existsSync(join(directory, '.yarn/cache'));
   return isZipped && manifestOf(directory).devDependencies !== undefined ? [notice('.yarn/cache')] : [];
 }
 

@@ -6,7 +6,7 @@
  */
 import { basename, dirname, extname, join } from 'node:path';
 import { isReadable, statOf } from '../../../sources/paths.ts';
-import { referencesIn } from '../../common/references.ts';
+import { isForBrowsers, referencesIn } from '../../common/references.ts';
 import { codeOf, linesOf } from '../../../sources/source.ts';
 
 const DATA = /\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties)$/;
@@ -14,7 +14,6 @@ const DATA = /\.(?:json[c5]?|ya?ml|toml|ini|conf|cfg|properties)$/;
 const MANIFEST = /\/(?:package|tsconfig[^/]*|[^/]*-lock|npm-shrinkwrap|pyproject)\.\w+$/;
 const FOR_ANOTHER_STAGE = /(?:^|[._-])(?:dev|development|test|testing|ci|staging|example|sample)[._-]/;
 const FOR_PRODUCTION = /^([\w.-]*?)prod(?:uction)?(\.\w+)$/;
-const FOR_BROWSERS = /^(?:public|static|assets|client)$/;
 /** A file of more bytes is taken to have no settings. */
 const MAX_BYTES = 131_072;
 /** Matches the computed part of a file's name in code: `${stage}`, `{stage}`, `%s` or `' + stage + '`. */
@@ -49,7 +48,7 @@ export function dataFilesOf<File extends OwnFile>(
     named.has(dirname(path)) &&
     !directories.includes(dirname(path)) &&
     !isForAnotherStage(path) &&
-    !FOR_BROWSERS.test(basename(dirname(path)));
+    !isForBrowsers(`${basename(dirname(path))}/`);
   return data.filter(({ path, content }) => {
     const isRead =
       named.has(path) ||

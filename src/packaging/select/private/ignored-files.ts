@@ -23,8 +23,8 @@ import { ruleFor } from './private-messages.ts';
 import type { PrivateRules, ProjectFile } from './private-rules.ts';
 import { isForDevelopment, isNodeProgram } from '../../common/references.ts';
 import { invalidPath, isPython, isScript } from '../../../sources/source.ts';
+import { IN_GENERATED } from '../../common/output-directories.ts';
 
-const OUTPUT = /(?:^|\/)(?:dist|build|out|_site|\.next|\.output|staticfiles|generated|__generated__)\//;
 /** Matches linked packages, the records of installers, and Python's bytecode, which a later step checks. */
 const OF_INSTALLERS =
   /(?:^|\/)(?:(?:node_modules|bower_components|\.yarn|\.baton-deno-cache|__pycache__|[^/]+\.(?:egg|dist)-info)\/|\.pnp\.[^/]+$)/;
@@ -126,7 +126,7 @@ export class IgnoredFiles {
     const declared = withAncestors(named.filter((path) => !isRoutine(pathFrom(this.#home, path))));
     for (const [file, entry] of left) {
       const name = pathFrom(this.#home, entry) + (entry === file.path ? '' : '/');
-      if (!OUTPUT.test(name) && !declared.has(entry)) continue;
+      if (!IN_GENERATED.test(name) && !declared.has(entry)) continue;
       this.#output.add(entry);
       left.delete(file);
     }

@@ -25,13 +25,11 @@ import { ancestorsOf, contains, entriesOf, isReadable, pathFrom, statOf } from '
 import { IGNORE_FILE, ignoreRules, type Rules } from '../../../sources/left-out.ts';
 import { hasSecretName, isCodeOrPage, isSecretOfProgram, isVariableFile } from './secrets.ts';
 import { headOf, linesOf } from '../../../sources/source.ts';
+import { IN_OUTPUT, IN_ROUTED_OUTPUT } from '../../common/output-directories.ts';
 
 /** SQLite writes whole pages, of at least this size. */
 const PAGE_BYTES = 512;
 const JOURNAL = /-(?:wal|shm|journal)$/;
-/** Matches the output of frameworks that name its files after the application's pages, such as /secrets. */
-const ROUTED_OUTPUT = /(?:^|\/)\.(?:next|nuxt|output|svelte-kit)\//;
-const OUTPUT = /(?:^|\/)(?:dist|build|out)\//;
 
 export type Reason = 'project file' | 'settings' | 'sets a secret' | 'volume' | 'database' | 'secret';
 
@@ -127,7 +125,7 @@ export class PrivateRules {
   /** Whether the path looks like the output of a build. */
   isOutput(path: string): boolean {
     const name = pathFrom(this.#home, path);
-    return ROUTED_OUTPUT.test(name) || OUTPUT.test(name);
+    return IN_ROUTED_OUTPUT.test(name) || IN_OUTPUT.test(name);
   }
 
   /** Checks the first three reasons of the header's table. */
@@ -143,7 +141,8 @@ export class PrivateRules {
   async secretsSetIn({ path, content, stat }: ProjectFile): Promise<readonly string[]> {
     // The output of these frameworks is exempt, because they cannot start without the JSON files that they
     // have written. A file such as .env in that output still counts.
-    if (ROUTED_OUTPUT.test(pathFrom(this.#home, path)) && !isMeantForValues(content, stat, path)) return [];
+    if (IN_ROUTED_OUTPUT.test(pathFrom(this.#home, path)) && !isMeantForValues(content, stat, path))
+      return [];
     const names = namesSetIn(content, stat, path);
     if (names.length === 0) return [];
     const { secrets } = await this.#values();
@@ -170,7 +169,7 @@ export class PrivateRules {
 
   #looksSecret({ path, content, stat }: ProjectFile, isIgnored: () => boolean): boolean {
     if (isCodeOrPage(path)) return false;
-    if (ROUTED_OUTPUT.test(pathFrom(this.#home, path)) && !/\/\.env[^/]*$|\.(?:pem|key)$/.test(path))
+    if (IN_ROUTED_OUTPUT.test(pathFrom(this.#home, path)) && !/\/\.env[^/]*$|\.(?:pem|key)$/.test(path))
       return false;
     if (isSecretOfProgram(content, stat, path)) return true;
     if (isVariableFile(content, stat, path) && isIgnored()) return true;

@@ -9,6 +9,7 @@ import { basename, extname } from 'node:path';
 import { factOf } from '../../common/file-facts.ts';
 import { entriesOf } from '../../../sources/paths.ts';
 import { headTextOf } from '../../../sources/source.ts';
+import { TEMPLATE, VARIABLE_FILE } from '../../common/env-names.ts';
 
 const HEAD_BYTES = 8_192;
 const NAMES = [
@@ -37,9 +38,7 @@ const CODE = /\.(?:pyc?|so|[cm]?[jt]sx?)$|^package\.json$/;
 /** Matches the files that a program needs to run and to render its pages, whatever their names are. */
 const CODE_OR_PAGE =
   /\.(?:py[ci]?|so|node|wasm|[cm]?[jt]sx?|map|go|rb|php|vue|svelte|astro|html?|ejs|pug|jade|hbs|handlebars|mustache|liquid|twig|erb|njk|j2|jinja2?|tmpl|gohtml|mdx?|css)$/i;
-const VARIABLE_FILE = /^\.env|\.env$|^env\.(?:local|dev|prod)|^\.dev\.vars|^\.flaskenv$/;
 const SCRIPT_OF_SECRETS = /(?:env|secret|credential|key|token).*\.sh$/i;
-const TEMPLATE = /[._-](?:example|sample|template|dist)(?:\.|$)/i;
 /**
  * Matches the settings of package managers, which are secret only with a credential that is no reference to a
  * variable.

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, resolve } from 'node:path';
-import { findPackage } from '../../recognize/node/installed-packages.ts';
+import { findPackage, hasPlugAndPlay } from '../../recognize/node/installed-packages.ts';
 import { manifestOf } from '../../../sources/manifest.ts';
 import { ancestorsOf, contains } from '../../../sources/paths.ts';
 import type { Needs } from '../plan.ts';
@@ -36,7 +36,7 @@ interface Api {
  * @param home the program's directory
  */
 export function plugAndPlay(home: string): Needs | undefined {
-  const root = ancestorsOf(home).find((at) => existsSync(join(at, HOOK)));
+  const root = ancestorsOf(home).find(hasPlugAndPlay);
   const { dependencies = {}, devDependencies = {} } = manifestOf(home);
   const names = Object.keys(dependencies);
   // If node_modules has all dependencies, the hook may be left over from an earlier installation.

@@ -11,7 +11,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { keysText } from '../../../lib/wording.ts';
 import type { FileChoice } from '../file-choice.ts';
-import { locatePackage, packageOf } from '../../recognize/node/installed-packages.ts';
+import { locatePackage, neededNames, packageOf } from '../../recognize/node/installed-packages.ts';
 import { manifestOf } from '../../../sources/manifest.ts';
 import { ancestorsOf, contains, entriesOf } from '../../../sources/paths.ts';
 import { IGNORE_FILE, ignoreRules } from '../../../sources/left-out.ts';
@@ -182,16 +182,9 @@ class PackageSearch {
 }
 
 function dependenciesOf(directory: string): readonly string[] {
-  const {
-    name,
-    dependencies,
-    optionalDependencies,
-    peerDependencies,
-    devDependencies = {},
-  } = manifestOf(directory);
-  const declared = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
-  // `prisma generate` writes the client into this directory.
-  if (name === '@prisma/client') declared.push('.prisma');
+  const manifest = manifestOf(directory);
+  const { devDependencies = {} } = manifest;
+  const declared = neededNames(manifest);
   if (packageOf(directory) === undefined) {
     // The members of a workspace often rely on packages that its root declares.
     const named = new NamedFiles({ home: directory, isLoaded: false, isOutsideOnly: true });

@@ -8,10 +8,10 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { GitIgnore } from '../../common/git-ignore.ts';
 import { contains, statOf } from '../../../sources/paths.ts';
+import { USUAL_OUTPUTS } from '../../common/output-directories.ts';
 
 /** Builds copy these directories into their output unchanged. */
 const COPIED = ['public', 'static'];
-const OUTPUT = /^(?:dist|build|out|_site)$/;
 
 export class SiteOrigin {
   /** The site's directory in the project. It may exist only in the work copy. */
@@ -35,7 +35,7 @@ export class SiteOrigin {
     const parent = dirname(this.directory);
     const isBelowProject = this.directory === deployed && existsSync(join(parent, 'package.json'));
     // If the user deploys a directory such as dist/ directly, the project is its parent.
-    const isDeployedOutput = isBelowProject && OUTPUT.test(basename(deployed));
+    const isDeployedOutput = isBelowProject && USUAL_OUTPUTS.includes(basename(deployed));
     this.home = isDeployedOutput ? parent : contains(deployed, this.directory) ? deployed : parent;
     this.#git = new GitIgnore(this.home);
     this.#isOutput = this.#git.ignores(join(this.directory, 'index.html'), false);

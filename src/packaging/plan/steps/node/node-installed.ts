@@ -2,7 +2,6 @@
  * Checks the packages that a Node project has already installed against its lock file, its package.json and
  * the workers' platform. If they do not fit, needed-steps.ts plans a build instead of deploying them.
  */
-import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import semver from 'semver';
 import { OWN_PLATFORM } from '../../../../os/machine.ts';
@@ -13,6 +12,7 @@ import { referencesIn } from '../../../common/references.ts';
 import type { Project } from '../../../recognize/project.ts';
 import {
   findPackage,
+  hasPlugAndPlay,
   locatePackage,
   packageOf,
   withDependencies,
@@ -41,7 +41,7 @@ const LOCK_ENTRIES: Readonly<Record<string, RegExp>> = {
  */
 export function lacksImportedPackage(directory: string): boolean {
   // Yarn's Plug'n'Play installs no node_modules, so nothing can be looked up there.
-  if (existsSync(join(workspaceOf(directory) ?? directory, '.pnp.cjs'))) return false;
+  if (hasPlugAndPlay(workspaceOf(directory) ?? directory)) return false;
   const { dependencies = {}, optionalDependencies = {} } = manifestOf(directory);
   const missing = Object.keys(dependencies).filter(
     (name) => !(name in optionalDependencies) && locatePackage(name, directory) === undefined,

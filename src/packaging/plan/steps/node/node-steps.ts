@@ -20,6 +20,7 @@ import { managerOf, NODE_LOCKS } from './package-manager.ts';
 import { commandText } from '../../../../lib/text.ts';
 import type { RunOptions } from '../../../common/commands/work-copy.ts';
 import { LIFE_CYCLE } from '../../../recognize/scripts/names.ts';
+import { USUAL_OUTPUTS } from '../../../common/output-directories.ts';
 
 /**
  * The install scripts that may compile a project which has no build script. They then also run as its build,
@@ -37,7 +38,6 @@ const IRREGULAR = ['preinstall', 'prepublish', 'preprepare', 'postprepare'];
 const ADDON_SOURCE = /\.(?:[ch](?:pp|xx)?|cc|hh|inc|mm?|[sS]|gypi?)$/;
 const SCRIPTS = ['build', 'heroku-postbuild', ...LIFE_CYCLE];
 const CONFIGURATION = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', 'bunfig.toml'];
-export const USUAL_OUTPUTS: readonly string[] = ['dist', 'build', 'out', '_site'];
 /**
  * Matches the files that an installation reads, at any depth. That includes schemas, because Prisma generates
  * its client then.

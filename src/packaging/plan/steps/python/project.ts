@@ -15,7 +15,7 @@ import type { Project } from '../../../recognize/project.ts';
 import { procfileLine } from '../../../recognize/procfile.ts';
 import { programsIn } from '../../../common/commands/shell-line.ts';
 import { withoutPythonManager } from '../../commands/start-command.ts';
-import { readData, valueAt } from '../../../recognize/python/requirements.ts';
+import { dataIfValid, valueAt } from '../../../recognize/python/requirements.ts';
 import { commandText } from '../../../../lib/text.ts';
 
 const READS_METADATA =
@@ -43,7 +43,7 @@ export interface OwnPackage {
  * install only its dependencies.
  */
 export function ownPackageOf(directory: string): OwnPackage | undefined {
-  const file = manifestIn(directory);
+  const file = dataIfValid(directory, 'pyproject.toml');
   const declared = (key: string): unknown =>
     valueAt(file, 'project', key) ?? valueAt(file, 'tool', 'poetry', key);
   const text = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
@@ -125,15 +125,6 @@ function readersOfMetadata(directory: string): readonly string[] {
  */
 export function normalizedName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_.]+/g, '-');
-}
-
-/** Reads pyproject.toml, and ignores an invalid one, because an installation reports that. */
-function manifestIn(directory: string): unknown {
-  try {
-    return readData(directory, 'pyproject.toml');
-  } catch {
-    return undefined;
-  }
 }
 
 function textIn(directory: string, name: string): string {
