@@ -69,9 +69,8 @@ export function serverlessReferences(root: Tree, file: string): Resolve {
     if (callOf(tree) !== undefined) return unknown(tree);
     if (typeof tree.value !== 'string' || !VARIABLE.test(tree.value)) return tree;
     if (depth > MAX_DEPTH) throw tooComplex(tree.place);
-    const result = known.get(tree) ?? substituted(tree, tree.value, depth + 1);
-    known.set(tree, result);
-    return result;
+    const text = tree.value;
+    return known.getOrInsertComputed(tree, () => substituted(tree, text, depth + 1));
   }
 
   function substituted(tree: Tree, written: string, depth: number): Tree {

@@ -64,12 +64,10 @@ export class Revisions<T> {
 
   /** Returns the revision's state, and creates it if necessary, even for an unknown revision. */
   obtain(id: RevisionId, nowMs: number): RevisionDispatch<T> {
-    let state = this.#states.get(id);
-    if (state === undefined) {
-      state = new RevisionDispatch(id, this.#routings.get(id), this.#random, this.#distances, nowMs);
-      this.#states.set(id, state);
-    }
-    return state;
+    return this.#states.getOrInsertComputed(
+      id,
+      () => new RevisionDispatch(id, this.#routings.get(id), this.#random, this.#distances, nowMs),
+    );
   }
 
   /**

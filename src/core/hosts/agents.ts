@@ -63,9 +63,8 @@ export class Agents {
    * @returns the function to call when the agent's call ends
    */
   called(number: number, report: AgentReport, wanted: number, nowMs: number): (nowMs: number) => void {
-    const agent: Agent = this.#agents.get(number) ?? { report, applied: 0, openCalls: 0, lastMs: nowMs };
+    const agent = this.#agents.getOrInsert(number, { report, applied: 0, openCalls: 0, lastMs: nowMs });
     const { epoch, version } = parseVersion(report.appliedVersion);
-    this.#agents.set(number, agent);
     if (report.run !== agent.report.run) {
       if (report.run !== undefined && report.run === agent.formerRun) agent.duplicatedMs = nowMs;
       agent.formerRun = agent.report.run;

@@ -40,11 +40,9 @@ export class RequestTimes {
   }
 
   #of(revision: RevisionId): Measured {
-    let measured = this.#revisions.get(revision);
-    if (measured === undefined) {
-      measured = { warm: new Durations(), coldStart: undefined };
-      this.#revisions.set(revision, measured);
-    }
-    return measured;
+    return this.#revisions.getOrInsertComputed(revision, () => ({
+      warm: new Durations(),
+      coldStart: undefined,
+    }));
   }
 }

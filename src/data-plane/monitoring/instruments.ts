@@ -59,8 +59,6 @@ export class SecondsHistogram {
   }
 
   #of(labelValue: string): Buckets {
-    let series = this.#series.get(labelValue);
-    if (series === undefined) this.#series.set(labelValue, (series = new Buckets()));
-    return series;
+    return this.#series.getOrInsertComputed(labelValue, () => new Buckets());
   }
 }

@@ -55,7 +55,7 @@ function everyProblem(every: string): string | undefined {
 
 function timeZoneProblem(timeZone: string): string | undefined {
   try {
-    // Newer versions of Node also accept offsets, which a leader on an older Node would not.
+    // Intl also accepts an offset such as +01:00, which is no zone, and knows no daylight saving.
     if (/^[a-z]/i.test(timeZone) && new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone)
       return undefined;
   } catch {
