@@ -9,8 +9,8 @@ import { limits } from '../../src/lib/limits.ts';
 import { rssMiB } from '../lib/machine.ts';
 import type { Bench } from '../lib/program.ts';
 import { ratioOf, type Row } from './row.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const FUNCTIONS = 4;
 const LINES_PER_BATCH = 1_900;
 const TEXT = 'the quick brown fox jumps over it '.repeat(30);

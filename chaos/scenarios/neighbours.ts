@@ -47,8 +47,8 @@ import { Flood, FLOODED, FLOODED_SOURCE, type FloodKind } from '../workloads/flo
 import { Neighbour, type NeighbourLatencies } from '../workloads/neighbour.ts';
 import { OutsideLoad } from '../workloads/outside-load.ts';
 import { Turns } from '../workloads/turns.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const QUEUE = { maxMiB: 64, maxBacklog: 1_000 } as const;
 /** The retention limits of that queue, from the manual. */
 const KEPT = { mib: QUEUE.maxMiB * 0.4, calls: QUEUE.maxMiB * limits.keptCallsPerMebibyte } as const;

@@ -24,8 +24,8 @@ import type { Scenario } from '../scenario.ts';
 import type { Stage } from '../stage.ts';
 import { verdict, type Verdict } from '../verifiers/verdict.ts';
 import { AttachedCat } from '../workloads/attached-run.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const USUAL = { mebibytes: 1_024, turns: 9 };
 const SHORT = { mebibytes: 128, turns: 3 };
 /** Buffers, and garbage that is not collected yet. */

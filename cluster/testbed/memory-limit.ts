@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { BatonError } from '../../src/lib/errors.ts';
 import { textOf } from '../../src/os/kernel-files.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const OWN_V1 = /^\d+:memory:(\/.*)$/m.exec(textOf('/proc/self/cgroup'))?.[1];
 
 /** The processes that the kernel has killed for lack of memory, on the whole machine since its boot. */

@@ -4,8 +4,8 @@ import { Folder } from '../unit/cli/folder.ts';
 import { DevProcess } from './dev-process.ts';
 import { http, until, type Answer } from './harness.ts';
 import { sharedCluster } from './shared.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const JOB = `export default async (request, env, ctx) => {
   const { pathname } = new URL(request.url);
   const body = await request.text();

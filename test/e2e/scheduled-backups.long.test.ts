@@ -10,8 +10,8 @@ import { FaultyStore } from '../upkeep/faulty-store.ts';
 import { BUCKET, READ_ONLY_KEY, S3_KEY, S3Server } from '../upkeep/servers.ts';
 import { gistOf, Webhook } from '../upkeep/webhook.ts';
 import { baton, http, responsesDuring, TestCluster, until } from './harness.ts';
+import { MIB } from '../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const LOCATION = `s3://${BUCKET}/shop`;
 
 describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }, () => {

@@ -2,8 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, statfsSync } from 'node:fs';
 import { textOf } from '../../src/os/kernel-files.ts';
-
-const MIB = 1_048_576;
+import { MIB } from '../../src/lib/quantities.ts';
 
 export const canMakeSmallMachine: boolean =
   process.geteuid?.() === 0 && existsSync('/dev/loop-control') && spawnSync('mkfs.ext4', ['-V']).status === 0;

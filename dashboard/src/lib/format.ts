@@ -5,6 +5,8 @@ const clockFormat = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 /** With the zone, because the command line prints and reads UTC. */
 const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
 
+export const MIB = 1_048_576;
+
 const UNITS = [
   [86_400_000, 'd'],
   [3_600_000, 'h'],

@@ -1,7 +1,7 @@
 /** Asynchronous calls: backlogs, next ticks, recent calls and dead letters. */
 import type { VNode } from 'preact';
 import { functionPath, withQuery, type api } from '../lib/api.ts';
-import { count, dateTime, duration, memory, relative } from '../lib/format.ts';
+import { count, dateTime, duration, memory, MIB, relative } from '../lib/format.ts';
 import { usePoll, type Loaded } from '../lib/poll.ts';
 import { href, hrefWith, usePlace } from '../lib/router.ts';
 import type { Status } from '../lib/status.ts';
@@ -12,7 +12,6 @@ import { Table } from '../parts/table.tsx';
 import { QueueUsage } from './queue-usage.tsx';
 import { RetryButton } from './retry.tsx';
 
-const MIB = 1_048_576;
 /** The API's overview has no more backlogs or triggers. */
 const OVERVIEW_ROWS = 20;
 

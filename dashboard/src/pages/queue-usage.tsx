@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { defineAction, type Run } from '../lib/actions.ts';
 import { functionPath, post, withQuery, type api } from '../lib/api.ts';
-import { count, counted, memory } from '../lib/format.ts';
+import { count, counted, memory, MIB } from '../lib/format.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href } from '../lib/router.ts';
 import { Confirmation } from '../parts/confirmation.tsx';
@@ -12,7 +12,6 @@ import { Notice } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { FailureToast, Toast } from '../parts/toast.tsx';
 
-const MIB = 1_048_576;
 const ROWS = 10;
 
 interface Asked {

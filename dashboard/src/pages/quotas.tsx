@@ -1,14 +1,12 @@
 /** Each quota's use against its limits. Without quotas there is no card. */
 import type { VNode } from 'preact';
 import type { api } from '../lib/api.ts';
-import { count, memory } from '../lib/format.ts';
+import { count, memory, MIB } from '../lib/format.ts';
 import { usePoll } from '../lib/poll.ts';
 import { href } from '../lib/router.ts';
 import { Badge, Card } from '../parts/layout.tsx';
 import { Meter } from '../parts/meter.tsx';
 import { ErrorNotice, Notice } from '../parts/states.tsx';
-
-const MIB = 1_048_576;
 
 const RESOURCES = [
   ['Sandboxes', 'sandboxes', count],

@@ -7,8 +7,8 @@ import { QueueUsage } from '../../../src/core/calls/usage.ts';
 import type { CallHead, CallState } from '../../../src/core/model/call.ts';
 import { functionName, functionUid } from '../../../src/lib/ids.ts';
 import { limits } from '../../../src/lib/limits.ts';
+import { MIB } from '../../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const name = functionName('job');
 
 function head(uid: number, seq: number, state: CallState, more: Partial<CallHead> = {}): CallHead {

@@ -6,8 +6,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageFunction } from '../../../src/packaging/pack/package-function.ts';
 import { Folder } from '../cli/folder.ts';
 import { unpack } from './unpack.ts';
+import { MIB } from '../../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 let folder: Folder;
 let worker: Folder;
 

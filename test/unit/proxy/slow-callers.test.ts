@@ -12,8 +12,8 @@ import type { DataPlane } from '../../../src/data-plane/data-plane.ts';
 import type { FrontOptions } from '../../../src/proxy/server/front.ts';
 import type { RecordOptions } from '../dispatch/fixtures.ts';
 import { liveParts } from './live-plane.ts';
+import { MIB } from '../../../src/lib/quantities.ts';
 
-const MIB = 1 << 20;
 const TIMEOUT_MS = 150;
 
 /** Responds with the announced length and the received one. */

@@ -14,8 +14,8 @@ import { limits } from '../../../src/lib/limits.ts';
 import { H2Windows } from '../../../src/proxy/common/h2-windows.ts';
 import { eventually } from '../../fixtures/eventually.ts';
 import { livePlane } from './live-plane.ts';
+import { MIB } from '../../../src/lib/quantities.ts';
 
-const MIB = 1 << 20;
 const LONG_MS = 10_000;
 const POST = { ':method': 'POST', ':path': '/function/ant' };
 

@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { hostMemory } from '../../../src/sandbox/process/memory/host-memory.ts';
 import { MappedFiles } from '../../../src/sandbox/process/memory/mapped-files.ts';
 import { MemoryWatch } from '../../../src/sandbox/process/memory/memory-watch.ts';
+import { MIB } from '../../../src/lib/quantities.ts';
 
-const MIB = 1_048_576;
 const HOST = { '/proc/meminfo': 'MemTotal:  8192000 kB\nMemFree:  1024 kB\nMemAvailable:  4096000 kB\n' };
 
 const memoryOf = (files: Record<string, string>) => hostMemory((file) => files[file] ?? '');

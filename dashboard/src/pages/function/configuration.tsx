@@ -1,6 +1,6 @@
 /** A function's keys in groups, with units. The names are those of a project file. */
 import type { ComponentChildren, VNode } from 'preact';
-import { count, dateTime, duration, memory } from '../../lib/format.ts';
+import { count, dateTime, duration, memory, MIB } from '../../lib/format.ts';
 import { SETTING_EFFECTS, type SettingEffect } from '../../lib/setting-effects.ts';
 import { Card } from '../../parts/layout.tsx';
 import type { TabProps } from './tab.ts';
@@ -17,7 +17,6 @@ const GROUPS: readonly (readonly [title: string, keys: RegExp | undefined, ...ef
 ];
 /** They are shown elsewhere on the page. */
 const OMITTED = new Set(['name', 'routes']);
-const MIB = 1_048_576;
 
 type Entry = readonly [key: string, value: unknown];
 
