@@ -28,10 +28,10 @@ jobs:
       matrix:
         part: [verify, test, sim, system]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
@@ -53,17 +53,17 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # The tests of upgrades build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
       # The tests of backups fetch their S3 servers with it.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - uses: ./.github/actions/open-firewall
       # Git refuses a checkout of another user, and the results record its commit.
       - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -72,7 +72,7 @@ jobs:
       - run: sudo env "PATH=$PATH" CI=true bash .ci/run long --seed "$SEED" --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       # Unpacked into .test-results, npm run test:long -- --failed repeats their failures with the same seed.
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-results-${{ matrix.shard }}
           path: .test-results
@@ -88,15 +88,15 @@ jobs:
       matrix:
         shard: [1, 2, 3]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo apt-get update && sudo apt-get install -y debootstrap debian-archive-keyring qemu-system-x86 pebble chromium libnss3-tools
       - run: npm ci
@@ -108,10 +108,10 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           cache: npm
@@ -135,10 +135,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       # The bundled packages are development dependencies.
