@@ -120,7 +120,7 @@ describe.skipIf(!S3Server.isAvailable)('scheduled backups', { timeout: 600_000 }
     for (let day = 10; day < 30; day++) await s3.put(key.replace(/-\d{8}T/, `-202001${day}T`), 'older');
     await cluster.json('backups', 'disable');
     const { stderr } = await cluster.run('backups', 'enable', many, '--endpoint', store.url);
-    expect(stderr).toContain('--keep: missing, and the default of 14 would delete 8 backups');
+    expect(stderr).toContain('--keep: missing, and keeping 14 would delete 8 backups');
     expect(await s3.objects('many/')).toHaveLength(21);
   });
 

@@ -1,4 +1,5 @@
 /** The schedule of the volumes' backups, with the real roles (docs/internals/adr/0113-volume-backups.md). */
+import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import type { VolumeOffer } from '../../src/core/model/functions/volume.ts';
 import { BatonError } from '../../src/lib/errors.ts';
@@ -45,6 +46,16 @@ class Run {
 
   async state(): Promise<string | undefined> {
     return (await this.cluster.api('getStatus', { brief: true })).volumes[0]?.backup?.state;
+  }
+
+  /** Adds the objects that this many earlier backups of the volume have left. */
+  async addBackups(count: number): Promise<void> {
+    const { job } = this.cluster.world.jobs.begun.at(-1) ?? {};
+    if (job?.kind !== 'backup') throw new Error('the last job is no backup');
+    const { repository } = job;
+    const bucket = this.cluster.world.buckets.open(repository, repository, new AbortController().signal);
+    for (let i = 0; i < count; i++)
+      await bucket.write(`${repository.prefix}/snapshots/${String(i).padStart(64, '0')}`, Readable.from([]));
   }
 
   untilState(state: string): Promise<void> {
@@ -131,4 +142,21 @@ it('a failed backup causes an alert, which its retry ends', () =>
     await run.untilState('ok');
     await cluster.until('its end', () => run.alerts.length > 1);
     expect(run.alerts).toEqual(['firing volume-backup/db', 'resolved volume-backup/db']);
+  }));
+
+it('the backups that an earlier schedule has left are not cut down to a number that nobody chose', () =>
+  play(async (run, cluster) => {
+    await run.enable({ ...VOLUMES, keep: 90 });
+    await run.addBackups(20);
+    await cluster.api('disableBackups', run.request());
+    const elsewhere = { location: 's3://backups/new' };
+    const refusal = 'keeping 14 would delete up to 7 backups of volume db';
+    await expect(run.enable({ ...elsewhere, ...VOLUMES })).rejects.toThrow(refusal);
+    // The default is stored now, and was still not chosen for the volumes.
+    await run.enable(elsewhere);
+    await expect(run.enable({ ...elsewhere, ...VOLUMES, omit: { names: ['db'] } })).rejects.toThrow(refusal);
+    expect(run.backups).toBe(1);
+    await run.enable({ ...elsewhere, ...VOLUMES, keep: 10 });
+    await run.enable({ ...elsewhere, ...VOLUMES });
+    expect(cluster.world.jobs.begun.at(-1)?.job).toMatchObject({ kind: 'backup', keep: 10 });
   }));

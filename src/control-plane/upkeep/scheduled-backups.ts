@@ -14,7 +14,14 @@ import {
 import { invalidField } from '../../api/resources/invalid.ts';
 import { timetableOf } from '../../api/resources/function-keys/timetable.ts';
 import type { ScheduleBackend, UpkeepChange } from '../../api/server/upkeep-backend.ts';
-import { backupsAmong, folderOf, expiredOf, urlOf, type BackupObject } from '../../core/backups/objects.ts';
+import {
+  backupsAmong,
+  folderOf,
+  expiredOf,
+  isSamePlace,
+  urlOf,
+  type BackupObject,
+} from '../../core/backups/objects.ts';
 import { afterFailure, dueMs, isOverdue } from '../../core/backups/timing.ts';
 import type { BackupSchedule, BucketPlace } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, explain } from '../../lib/errors.ts';
@@ -262,18 +269,18 @@ export class ScheduledBackups implements LeaderService, ScheduleBackend {
     const credentials = keepsKey ? this.#credentialsOf(stored) : parseCredentials(request);
     // A wrong bucket or key ends here, before anything is stored or canceled.
     const present = await this.#backupsAt(settings, credentials);
-    // `keep` is the number of backups to retain. After `disable`, the stored value is gone but the backups
-    // remain, so falling back to the default must not delete them silently.
+    // `keep` is the number of backups to retain. Those of an earlier schedule remain after `disable` or a
+    // change of place, so a number that was not chosen for them must not delete them silently.
     const expired = expiredOf(present, progress, settings.keep).length;
-    if ((request.keep ?? stored?.keep) === undefined && expired > 0)
+    if (request.keep === undefined && !isSamePlace(settings, stored) && expired > 0)
       throw invalidField(
         'keep',
-        `missing, and the default of ${settings.keep} would delete ${expired + 1} backups`,
+        `missing, and keeping ${settings.keep} would delete ${expired + 1} backups`,
         'pass the number of backups to keep',
       );
     const remove = (key: string): Promise<void> =>
       this.#withBucket(settings, credentials, (bucket) => bucket.remove(key));
-    const own = { place: settings, credentials, example: present.at(-1)?.key, remove };
+    const own = { place: settings, keep: settings.keep, credentials, example: present.at(-1)?.key, remove };
     const volumes = await chooseVolumes(this.#parts, request, own, change);
     await change.ensureKey();
     const encrypted = this.#edits.keys.encrypt(`key for ${settings.endpoint}`, JSON.stringify(credentials));

@@ -6,6 +6,7 @@
  *        every variable, and a planted one could contain a token.
  *   BK2  The seed is committed before the schedule, which is stored only with a verified backup. So no volume
  *        is uploaded before a backup has the seed of its password.
+ *   BK3  Backups that an earlier schedule has left at the place are deleted only if the request names `keep`.
  */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
@@ -16,7 +17,8 @@ import {
 } from '../../api/resources/backups/backup-schedule.ts';
 import { invalidField } from '../../api/resources/invalid.ts';
 import type { UpkeepChange } from '../../api/server/upkeep-backend.ts';
-import { folderOf, urlOf } from '../../core/backups/objects.ts';
+import { folderOf, isSamePlace, urlOf } from '../../core/backups/objects.ts';
+import { repositoryPath } from '../../core/backups/repositories.ts';
 import { volumeStoreOf, type BackupSchedule, type BucketPlace } from '../../core/model/cluster/upkeep.ts';
 import { BatonError, isBatonError } from '../../lib/errors.ts';
 import type { WorkerId } from '../../lib/ids.ts';
@@ -26,13 +28,22 @@ import { demandJobSupport, runJob } from '../jobs/jobs.ts';
 import type { Leadership } from '../leader/leadership.ts';
 import { untilReconstructed } from '../leader/reports.ts';
 import type { UpkeepEdits } from './edits.ts';
-import { accessOf, encryptKey, withVolumesKey, type BucketAccess, type StoreParts } from './volume-store.ts';
+import {
+  accessOf,
+  encryptKey,
+  readCatalog,
+  withVolumesKey,
+  type BucketAccess,
+  type StoreParts,
+} from './volume-store.ts';
 
 const SEED_BYTES = 32;
 const PROBE_OBJECT = 'baton-probe';
 
 /** The cluster's own backups, as `enable` has found them. */
 export interface OwnBackups extends BucketAccess {
+  /** How many of them the new schedule keeps, and of each volume's. */
+  readonly keep: number;
   /** The key of one of them, if there is any. */
   readonly example: string | undefined;
   readonly remove: (key: string) => Promise<void>;
@@ -82,6 +93,8 @@ export async function chooseVolumes(
   const workers = new Set(rows.flatMap((row) => row.workers as readonly WorkerId[]));
   demandJobSupport(term, '--volumes', workers);
   await demandOwnKey(term, access, own);
+  if (request.keep === undefined && !isSamePlace(place, stored && schedule && { ...schedule, ...stored }))
+    await demandNoneExpired(parts, access, own.keep);
   await Promise.all([...workers].map((worker) => demandReach(parts, worker, place)));
   await change.ensureKey();
   const seed = await seedFor(edits, stored?.seed);
@@ -115,6 +128,25 @@ async function demandOwnKey(term: Leadership, access: BucketAccess, own: OwnBack
     await write(bucket, folderOf(access.place) + PROBE_OBJECT);
     await bucket.remove(folderOf(access.place) + PROBE_OBJECT);
   });
+}
+
+/**
+ * BK3. It counts omitted volumes too, because they may be included later. The names of objects do not show
+ * which cluster has made a backup, so the number is an upper bound.
+ */
+async function demandNoneExpired(parts: StoreParts, access: BucketAccess, keep: number): Promise<void> {
+  const { backups } = await readCatalog(parts, undefined, access);
+  const groups = Map.groupBy(
+    backups,
+    (one) => `${repositoryPath(access.place, one.repository)} ${one.isComplete}`,
+  );
+  const [largest = []] = [...groups.values()].sort((a, b) => b.length - a.length);
+  if (largest.length > keep)
+    throw invalidField(
+      'keep',
+      `missing, and keeping ${keep} would delete up to ${largest.length + 1 - keep} backups of volume ${largest[0]?.repository.name}`,
+      'pass the number of backups to keep',
+    );
 }
 
 /** A store that does not respond proves nothing, so only a denial counts. */

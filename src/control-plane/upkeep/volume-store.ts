@@ -89,8 +89,11 @@ export interface Catalog {
 }
 
 /** Lists the backups of all volumes, or of those with one name. */
-export function readCatalog({ term, edits }: StoreParts, name?: string): Promise<Catalog> {
-  const access = accessOf(edits, edits.table.schedule);
+export function readCatalog(
+  { term, edits }: StoreParts,
+  name?: string,
+  access: BucketAccess = accessOf(edits, edits.table.schedule),
+): Promise<Catalog> {
   const { place } = access;
   return withVolumesKey(term, access, async (bucket) => {
     const all = repositoriesAmong(await bucket.folders(folderOf(place)), place);

@@ -31,6 +31,9 @@ const NAME = /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-([\da-f]{16})\.b
 export const folderOf = ({ prefix }: Place): string => (prefix === '' ? '' : `${prefix}/`);
 export const urlOf = ({ bucket, prefix }: Place, key: string = prefix): string => `s3://${bucket}/${key}`;
 
+export const isSamePlace = (one: BucketPlace, other: BucketPlace | undefined): boolean =>
+  one.endpoint === other?.endpoint && urlOf(one) === urlOf(other);
+
 /**
  * Returns the backups among the objects, the oldest first. It ignores other objects, and those in deeper
  * folders.

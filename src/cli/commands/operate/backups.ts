@@ -84,8 +84,8 @@ Volumes share the endpoint, the schedule and --keep. Workers get their key, whic
 refused if it can list, read or write the cluster’s backups. A new volume gets its first backup at the next scheduled time. --omit replaces \
 the earlier list, and --omit '' empties it. The command waits for the volumes, and fails if one does; the settings then stay stored.
 
-"disable" forgets the settings. If the bucket then has more of the cluster’s backups than the default keeps, the next "enable" requires \
---keep.
+"disable" forgets the settings. If "enable" begins at a place that has more backups of the cluster or of a volume than it would keep, it \
+requires --keep.
 `;
 
 export function addScheduledBackupCommands(program: UserCommand): void {
