@@ -164,6 +164,22 @@ describe.skipIf(!S3Server.isAvailable)('the backups of volumes', { timeout: 300_
     expect(await rowsOf(fresh)).toBe(1);
   });
 
+  it('of a resumed copy neither delete nor replace those of its original', async () => {
+    const original = await backedUp('twice');
+    const copy = newCluster();
+    await copy.up(...SMALL);
+    appendFileSync(keyFile(copy), readFileSync(keyFile(original)));
+    await restoreFrom(copy, 'twice');
+    await copy.json('volume', 'restore', 'db');
+    await rowsOf(copy, 'POST');
+    await copy.json('backups', 'resume');
+    await copy.json('backups', 'enable', '--keep=1');
+    const { stderr } = await original.run('volume', 'restore', 'db', '--force');
+    expect(stderr).toContain('two clusters have backed it up');
+    await original.json('volume', 'restore', 'db', '--force', `--from=${/(\w+) of this cluster/.exec(stderr)?.[1]}`);
+    expect(await rowsOf(original)).toBe(1);
+  });
+
   it('fill a directory that is offered under the name, if the command runs elsewhere', async () => {
     const cluster = await backedUp('remote');
     await cluster.json('volume', 'remove', 'db');

@@ -109,6 +109,7 @@ export class VolumeRestores implements VolumeRestoreBackend {
       id,
       volume: targetName === '' ? undefined : { name: targetName, id: targetId },
       repository: repositoryOf(edits, chosen.repository),
+      owner: edits.table.progress.owner,
       // Without an id, the job reads from the backups themselves which ones are complete.
       from: from === '' ? undefined : chosen.id,
       markAs: marks ? chosen.repository.id : undefined,

@@ -72,3 +72,34 @@ export function chooseVolumeBackup(backups: readonly VolumeBackup[], wanted: Wan
   if (chosen !== undefined) return chosen;
   throw new BatonError('not-found', `volume ${name} has only incomplete backups`, { hint });
 }
+
+export interface OwnedBackup extends StoredBackup {
+  /** The id of the cluster that has made it. */
+  readonly owner: string;
+}
+
+/**
+ * A restored cluster writes to the repositories of its original. If both have run, the newest backup may lack
+ * the data of the other one. It is safe if it is this cluster's own, or if this cluster has none and the
+ * owners have followed each other.
+ * @param backups the complete ones of a repository, the oldest first
+ * @throws BatonError `conflict`
+ */
+export function demandOneHistory(backups: readonly OwnedBackup[], own: string): void {
+  const newest = backups.at(-1);
+  if (newest === undefined || newest.owner === own) return;
+  const since = backups.slice(backups.findIndex(({ owner }) => owner === newest.owner));
+  const rival =
+    backups.findLast(({ owner }) => owner === own) ?? since.findLast(({ owner }) => owner !== newest.owner);
+  if (rival === undefined) return;
+  const [first, second] = [newest, rival].map(
+    ({ id, owner }) => `${id.slice(0, 8)} of ${owner === own ? 'this cluster' : `cluster ${owner}`}`,
+  );
+  throw new BatonError(
+    'conflict',
+    `two clusters have backed it up, and their newest are ${first} and ${second}`,
+    {
+      hint: 'name one with --from; in baton backups list, each backup of a cluster ends in its id',
+    },
+  );
+}

@@ -27,7 +27,7 @@ export interface Steps {
     output: Omit<BackupResult, 'kind' | 'lock'>;
   };
   readonly download: {
-    input: Access & { readonly from: string | undefined };
+    input: Access & { readonly owner: string; readonly from: string | undefined };
     output: { readonly backup: StoredBackup; readonly bytes: number };
   };
   /** Checks the downloaded databases, and moves them to their paths. */

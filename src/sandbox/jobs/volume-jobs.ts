@@ -108,7 +108,7 @@ export class VolumeJobs implements JobRunner {
   }
 
   async #restore(
-    { repository, from, markAs, volume }: RestoreJob,
+    { repository, owner, from, markAs, volume }: RestoreJob,
     route: StoreRoute,
     needs: StepNeeds,
     restic: string,
@@ -118,7 +118,7 @@ export class VolumeJobs implements JobRunner {
     try {
       const online = { ...needs, restic, hasNetwork: true };
       const downloaded = await this.#whileOffered(volume, control.signal, (signal) =>
-        this.#step('download', { repository, route, from }, online, { ...control, signal }),
+        this.#step('download', { repository, route, owner, from }, online, { ...control, signal }),
       );
       const databases = await this.#step('place', { markAs }, needs, control);
       return { ...downloaded, kind: 'restore', databases };

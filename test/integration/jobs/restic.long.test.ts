@@ -129,7 +129,7 @@ async function scene(runtime: string, directory = temporaryDirectory()) {
         ...changes,
       }) as Promise<BackupResult>,
     restore: (target: JobVolume | undefined, changes: object = {}) =>
-      run({ kind: 'restore', id: '', volume: target, repository, ...changes }) as Promise<RestoreResult>,
+      run({ kind: 'restore', id: '', volume: target, repository, owner: 'me', ...changes }) as Promise<RestoreResult>,
   };
 }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { timetableOf } from '../../../src/api/resources/function-keys/timetable.ts';
 import {
   chooseVolumeBackup,
+  demandOneHistory,
   repositoriesAmong,
   repositoryPath,
   type VolumeBackup,
@@ -241,5 +242,18 @@ describe('the backup to restore', () => {
     expect(() => choose({})).toThrow('several volumes named db');
     expect(() => choose({ from: 'aa' })).toThrow('several backups');
     expect(() => choose({}, [backup('bb', 'old', false)])).toThrow('only incomplete');
+  });
+
+  it('must be named if a copy of the cluster has written beside the original', () => {
+    /** Each letter is the owner of a backup, whose id is its position. */
+    const demand = (owners: string, own: string) => (): void =>
+      demandOneHistory(
+        owners.split('').map((owner, at) => ({ id: String(at), createdMs: at, isComplete: true, owner })),
+        own,
+      );
+    expect(demand('aab', 'a')).toThrow('2 of cluster b and 1 of this cluster');
+    expect(demand('abab', '')).toThrow('3 of cluster b and 2 of cluster a');
+    expect(demand('abab', 'b')).not.toThrow();
+    expect(demand('aabb', '')).not.toThrow();
   });
 });

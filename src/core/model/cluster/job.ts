@@ -50,7 +50,12 @@ export interface RestoreJob extends JobIdentity {
    */
   readonly volume: JobVolume | undefined;
   readonly repository: Repository;
-  /** The id of a backup, or its beginning. Undefined: the newest complete one, of any owner. */
+  /** The cluster's `BackupProgress.owner`, which is empty if it has made no backup. */
+  readonly owner: string;
+  /**
+   * The id of a backup, or its beginning. Undefined: the newest complete one, of any owner. The job then
+   * fails if that may be of another cluster which has run at the same time.
+   */
   readonly from?: string | undefined;
   /** The id that the marker gets as the last step, if all databases pass their check. */
   readonly markAs?: string | undefined;

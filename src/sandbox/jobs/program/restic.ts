@@ -5,7 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { JobProgress, StoredBackup } from '../../../core/model/cluster/job.ts';
+import type { OwnedBackup } from '../../../core/backups/repositories.ts';
+import type { JobProgress } from '../../../core/model/cluster/job.ts';
 import { BatonError } from '../../../lib/errors.ts';
 import { limits } from '../../../lib/limits.ts';
 import { textOf } from '../../../os/kernel-files.ts';
@@ -46,6 +47,7 @@ export interface ResticMessage {
 interface Snapshot {
   readonly id: string;
   readonly time: string;
+  readonly hostname: string;
   readonly paths: readonly string[];
   readonly tags?: readonly string[];
 }
@@ -146,18 +148,17 @@ export class Restic {
    * Returns the backups, the oldest first. Snapshots that baton has not made are left out.
    * @returns undefined if there is no repository
    */
-  async backups(
-    phase: JobProgress['phase'],
-  ): Promise<(StoredBackup & Pick<Snapshot, 'paths'>)[] | undefined> {
+  async backups(phase: JobProgress['phase']): Promise<(OwnedBackup & Pick<Snapshot, 'paths'>)[] | undefined> {
     const run = await this.run(phase, 'snapshots', '--no-lock');
     if (run.code === EXIT.noRepository) return undefined;
     this.demand(run);
     return (run.result as Snapshot[])
       .filter(({ tags = [] }) => tags.includes(TAGS.complete) || tags.includes(TAGS.incomplete))
-      .map(({ id, time, paths, tags = [] }) => ({
+      .map(({ id, time, hostname, paths, tags = [] }) => ({
         id,
         createdMs: Date.parse(time),
         isComplete: tags.includes(TAGS.complete),
+        owner: hostname,
         paths,
       }))
       .sort((a, b) => a.createdMs - b.createdMs);

@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { demandOneHistory } from '../../../core/backups/repositories.ts';
 import { MAX_LISTED_DATABASES, type DatabaseCheck } from '../../../core/model/cluster/job.ts';
 import { isWithin, VOLUME_MARKER } from '../../../core/model/functions/volume.ts';
 import { isDamaged, UNCHECKED } from '../../../lib/database-checks.ts';
@@ -55,7 +56,7 @@ export async function download(
   input: Steps['download']['input'],
   context: StepContext,
 ): Promise<Steps['download']['output']> {
-  const { repository, route, from } = input;
+  const { repository, route, owner, from } = input;
   const { volume, report } = context;
   report('connecting');
   await probeStore({ endpoint: repository.endpoint, route });
@@ -71,7 +72,8 @@ export async function download(
   }
   if (from !== undefined && fitting.length > 1)
     throw new BatonError('invalid-argument', `several backups have an id that begins with ${from}`, { hint });
-  const { paths, ...backup } = chosen;
+  if (from === undefined) demandOneHistory(fitting, owner);
+  const { paths, owner: _owner, ...backup } = chosen;
   const copies = paths.findLast((path) => basename(path) === COPIES);
   const trees = [
     [paths.find((path) => path !== copies), volume],

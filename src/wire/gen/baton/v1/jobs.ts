@@ -77,6 +77,7 @@ export interface RestoreJob {
   readonly repository: Repository | undefined;
   readonly from?: string | undefined;
   readonly markAs?: string | undefined;
+  readonly owner: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -823,7 +824,15 @@ export const BackupJob: MessageFns<BackupJob> = {
 };
 
 function createBaseRestoreJob(): RestoreJob {
-  return { id: "", volume: undefined, repository: undefined, from: undefined, markAs: undefined, _unknownFields: {} };
+  return {
+    id: "",
+    volume: undefined,
+    repository: undefined,
+    from: undefined,
+    markAs: undefined,
+    owner: "",
+    _unknownFields: {},
+  };
 }
 
 export const RestoreJob: MessageFns<RestoreJob> = {
@@ -842,6 +851,9 @@ export const RestoreJob: MessageFns<RestoreJob> = {
     }
     if (message.markAs !== undefined) {
       writer.uint32(42).string(message.markAs);
+    }
+    if (message.owner !== "") {
+      writer.uint32(50).string(message.owner);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -905,6 +917,14 @@ export const RestoreJob: MessageFns<RestoreJob> = {
             }
 
             message.markAs = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.owner = reader.string();
             continue;
           }
         }
