@@ -195,6 +195,35 @@ describe.skipIf(!S3Server.isAvailable)('the backups of volumes', { timeout: 300_
     expect((await baton('volume', 'restore', 'db', ...server)).stderr).toContain('no empty directory');
   });
 
+  it('replace a sandbox whose directory was removed and deleted, although the path stays', async () => {
+    const cluster = await backedUp('same');
+    await rowsOf(cluster, 'POST');
+    const { path } = await cluster.json<{ path: string }>('volume', 'remove', 'db');
+    rmSync(path, { recursive: true });
+    expect(await cluster.json('volume', 'restore', 'db')).toMatchObject({ path });
+    expect(await rowsOf(cluster)).toBe(1);
+  });
+
+  it('are restored only once the sandboxes on the earlier host have stopped', async () => {
+    const hosts = new TestHosts();
+    onTestFinished(() => hosts.close(), 60_000);
+    const [first, second] = [hosts.add(), hosts.add({ prefix: ['env', 'BATON_HOST_NAME=second'] })];
+    await second.join(first, (await first.init()).workerToken);
+    await second.json('volume', 'add', 'db', '--for=shop');
+    await expect.poll(() => first.json('volume', 'list'), PATIENCE).toHaveLength(1);
+    await first.json(...deployArguments(hosts.dir), '--min=1');
+    await first.json(...enableArguments(s3, 'moved'), volumesFlag('moved'));
+    const sandboxes = (): Promise<{ id: string }[]> => first.json('get', 'sandboxes');
+    const [old] = await sandboxes();
+    await second.json('volume', 'remove', 'db');
+    await expect.poll(() => first.json('volume', 'list'), PATIENCE).toEqual([]);
+    expect(await first.baton('volume', 'restore', 'db')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('their writes since the backup'),
+    });
+    expect((await sandboxes()).map(({ id }) => id)).not.toContain(old?.id);
+  });
+
   it('move to another host, and the old copy is withheld when its host joins again', async () => {
     const hosts = new TestHosts();
     onTestFinished(() => hosts.close(), 60_000);

@@ -1,5 +1,5 @@
 /** Waits until the cluster serves the directory that `baton volume restore` has offered. */
-import type { ApiClient } from '../../api/client/client.ts';
+import type { ApiClient, ReplyOf } from '../../api/client/client.ts';
 import { holdsWithin, Obstacle, until } from '../../lib/waiting.ts';
 import { counted } from '../../lib/wording.ts';
 import { systemClock } from '../../os/clock.ts';
@@ -17,38 +17,41 @@ export function isReported(
   return holdsWithin(systemClock, attempt, REPORT_WAIT).catch(() => false);
 }
 
-/** Returns the ids of the sandboxes that mount the volume on these workers. */
-export async function sandboxesWith(
+export type Sandboxes = ReplyOf<'listSandboxes'>['rows'];
+
+export const sandboxesOf = async (client: ApiClient): Promise<Sandboxes> =>
+  (await client.call('listSandboxes', {})).rows;
+
+/**
+ * Waits for the sandboxes that mount an earlier directory of the volume, also on a host that no longer offers
+ * it. Until they have stopped, a write may be acknowledged, and go to that directory.
+ * @param earlier the sandboxes of all functions, before the restored directory was offered
+ */
+export async function untilReplaced(
   client: ApiClient,
   name: string,
-  workers: readonly string[],
-): Promise<string[]> {
-  const functions = (await volumesOf(client)).flatMap((one) => (one.name === name ? one.functions : []));
-  if (functions.length === 0) return [];
-  const { rows } = await client.call('listSandboxes', {});
-  return rows
-    .filter((one) => functions.includes(one.function) && workers.includes(one.worker))
-    .map(({ id }) => id);
-}
-
-/** Until these sandboxes have stopped, a write may be acknowledged, and go to the old directory. */
-export async function untilStopped(
-  client: ApiClient,
-  ids: readonly string[],
+  earlier: Sandboxes,
   progress: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  if (ids.length === 0) return;
-  const attempt = async (): Promise<true | Obstacle> => {
-    const left = (await client.call('listSandboxes', {})).rows.filter(({ id }) => ids.includes(id)).length;
-    return (
-      left === 0 ||
-      new Obstacle(`waiting for ${counted(left, 'sandbox', 'sandboxes')} with the old directory to stop`)
-    );
-  };
-  await until(systemClock, attempt, { ...STOP_WAIT, progress, signal }).catch(() =>
-    progress('warning: sandboxes with the old directory may still run, and their writes go there'),
-  );
+  try {
+    const offers = (await volumesOf(client)).filter((one) => one.name === name);
+    const users = earlier.filter((one) => offers.some(({ functions }) => functions.includes(one.function)));
+    if (users.length === 0) return;
+    const workers = [...new Set(users.map(({ worker }) => worker))].join(', ');
+    progress(`the sandboxes on ${workers} are replaced; their writes since the backup are not restored`);
+    const ids = new Set(users.map(({ id }) => id));
+    const attempt = async (): Promise<true | Obstacle> => {
+      const left = (await sandboxesOf(client)).filter(({ id }) => ids.has(id)).length;
+      return (
+        left === 0 ||
+        new Obstacle(`waiting for ${counted(left, 'sandbox', 'sandboxes')} with the old directory to stop`)
+      );
+    };
+    await until(systemClock, attempt, { ...STOP_WAIT, progress, signal });
+  } catch {
+    progress('warning: sandboxes with the old directory may still run, and their writes go there');
+  }
 }
 
 /** Returns a line for each function that cannot start although the volume is offered. */

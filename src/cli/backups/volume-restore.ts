@@ -27,7 +27,14 @@ import { volumesOf, type Volume } from '../summary/volumes.ts';
 import { onInterrupt } from '../terminal/interrupt.ts';
 import { printable } from '../terminal/terminal.ts';
 import { backupAge, configuredTarget, demandSoleOffer, hidesData, type Found } from './restore-rules.ts';
-import { isReported, lacksOf, REPORT_WAIT, sandboxesWith, untilStopped } from './restore-waits.ts';
+import {
+  isReported,
+  lacksOf,
+  REPORT_WAIT,
+  sandboxesOf,
+  untilReplaced,
+  type Sandboxes,
+} from './restore-waits.ts';
 
 const POLLING = { everyMs: 300, progressEveryMs: 3_000 } as const;
 const CANCEL_MS = 30_000;
@@ -137,7 +144,7 @@ async function onMachine(restore: Restore, machine: OwnMachine): Promise<Filled>
   if (!isCheck) await demandNothingHidden(restore, machine);
   const target = await offerTarget(site, name, directory);
   let isKept = false;
-  let replaced: string[] = [];
+  let earlier: Sandboxes | undefined;
   try {
     const reply = await fill(restore, {
       job: target.id,
@@ -150,12 +157,12 @@ async function onMachine(restore: Restore, machine: OwnMachine): Promise<Filled>
     else {
       // A restore may take hours, in which the old disk or host can return.
       await demandNothingHidden(restore, machine);
-      const sandboxes = await sandboxesWith(client, name, workers);
+      const sandboxes = await sandboxesOf(client);
       restore.signal.throwIfAborted();
       const previous = await offerRestored(site, target, name, { id: found.id, for: allowed });
-      replaced = sandboxes;
+      earlier = sandboxes;
       if (previous !== undefined && existsSync(previous))
-        context.progress(printable(`sandboxes that use ${previous} are replaced, and its files stay there`));
+        context.progress(printable(`the earlier files stay in ${previous}`));
     }
     isKept = true;
     return { ...reply, path: target.path };
@@ -167,13 +174,13 @@ async function onMachine(restore: Restore, machine: OwnMachine): Promise<Filled>
         volumes.every(({ id }) => id !== target.id) &&
         (isCheck || !isKept || volumes.some((one) => one.name === name && one.path === target.path)),
     );
-    await untilStopped(client, replaced, context.progress, restore.signal);
+    if (earlier !== undefined) await untilReplaced(client, name, earlier, context.progress, restore.signal);
   }
 }
 
 /** The worker fills a directory that the operator has offered, and writes its marker. */
 async function intoOffered(restore: Restore): Promise<Filled> {
-  const { client, name, directory, isCheck, found } = restore;
+  const { context, client, name, directory, isCheck, found } = restore;
   if (restore.allowed.length > 0)
     throw usage('--for', 'has no effect on a volume of a worker’s configuration', 'set its key for there');
   if (restore.allowsDamage)
@@ -185,6 +192,7 @@ async function intoOffered(restore: Restore): Promise<Filled> {
   const status = await client.call('getStatus', { brief: true, quick: true });
   const target = configuredTarget(status, name, directory, isCheck, found);
   if (!isCheck) demandSoleOffer(status, name, found, target.workers, Date.now());
+  const earlier = await sandboxesOf(client);
   const reply = await fill(restore, {
     job: `restore-${randomUUID()}`,
     worker: await runningWorker(client, target.workers),
@@ -208,6 +216,7 @@ async function intoOffered(restore: Restore): Promise<Filled> {
         hint: `remove the volume’s key id from the worker’s configuration; or, on its host, run baton volume remove ${name}, and baton volume add ${name} ${target.path} --for ${target.allowed.join()}`,
       },
     );
+  if (!isCheck) await untilReplaced(client, name, earlier, context.progress, restore.signal);
   return { ...reply, path: target.path };
 }
 

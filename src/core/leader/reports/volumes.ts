@@ -54,12 +54,15 @@ export function noteVolumes(s: LeaderState, node: WorkerNode, offers: readonly V
  * moves within a host, the worker stops its sandboxes itself.
  */
 function followMove(s: LeaderState, volume: string, target: WorkerNode): void {
-  const hasEnded = (worker: WorkerNode): boolean =>
-    worker.host !== target.host && worker.volumes?.some(({ name }) => name === volume) === false;
+  // A worker that has offered nothing in this term has no list of volumes.
+  const hasEnded = ({ host, view, volumes = [] }: WorkerNode): boolean =>
+    host !== target.host && view.info !== undefined && volumes.every(({ name }) => name !== volume);
   for (const record of s.revisions.functionsWithVolumes()) {
-    if (!record.revisions.some(({ spec }) => volumeNames(spec.sandbox.volumes).includes(volume))) continue;
-    const servers = s.revisions.touchedOf(record).flatMap(({ placed }) => [...placed]);
-    const tasks = s.tasks.byFunction.get(record.name)?.placed ?? [];
+    const users = record.revisions.filter(({ spec }) => volumeNames(spec.sandbox.volumes).includes(volume));
+    const servers = users.flatMap(({ id }) => [...(s.revisions.peek(id)?.placed ?? [])]);
+    const tasks = [...(s.tasks.byFunction.get(record.name)?.placed ?? [])].filter(({ task }) =>
+      users.some(({ number }) => number === task.number),
+    );
     if ([...servers, ...tasks].some(({ worker }) => hasEnded(worker))) restart(s, record);
   }
 }
