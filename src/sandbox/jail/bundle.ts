@@ -39,6 +39,8 @@ export interface Surroundings {
   /** Directories of the host by their place inside. What is mounted on them later appears inside, too. */
   readonly shared: Readonly<Record<string, string>>;
   readonly volumes?: readonly VolumeBind[] | undefined;
+  /** Files of the host's /proc that it may read, by their place inside. */
+  readonly kernelFiles?: Readonly<Record<string, string>>;
   /** A sysfs. The runtime cannot mount one, because the jail's user namespace does not own the network. */
   readonly sys?: string;
   /**
@@ -135,7 +137,14 @@ function networkOf({ network }: Surroundings): readonly object[] {
   return [{ type: 'network', ...(network !== NO_NETWORK && { path: network }) }];
 }
 
-function mountsOf({ shared, volumes = [], sys, mac, isGvisor }: Surroundings): readonly object[] {
+function mountsOf({
+  shared,
+  volumes = [],
+  kernelFiles = {},
+  sys,
+  mac,
+  isGvisor,
+}: Surroundings): readonly object[] {
   const terminals = ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620'];
   // Version 1 has a directory for each controller, which a sysfs has no place for.
   const hasControllers = Object.keys(shared).some((place) => dirname(place) === CGROUPS);
@@ -148,6 +157,7 @@ function mountsOf({ shared, volumes = [], sys, mac, isGvisor }: Surroundings): r
     ...(mac === undefined || isGvisor ? [] : [bound('/sys/devices/virtual/net/eth0/address', mac, 'ro')]),
     ...(hasControllers ? [temporary(CGROUPS, 'mode=755', 'size=4k', 'noexec')] : []),
     ...Object.entries(shared).map(([destination, source]) => bound(destination, source)),
+    ...Object.entries(kernelFiles).map(([destination, source]) => bound(destination, source, 'ro', 'noexec')),
     ...volumes.map(({ destination, source, isReadOnly }) =>
       bound(destination, source, isReadOnly ? 'ro' : 'rw'),
     ),

@@ -4,14 +4,20 @@
  * network, or the host's own: it then reaches the store as the worker would, and no rule changes for others.
  */
 import { randomBytes } from 'node:crypto';
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DEFAULT_CPU_MILLIS } from '../../core/model/functions/resources.ts';
 import { limits } from '../../lib/limits.ts';
 import { writeAtomically } from '../../os/atomic-file.ts';
 import { textOf } from '../../os/kernel-files.ts';
-import { JOB_PROGRAM, type StepNeeds, type StepPlaces, type StepProcess } from '../jobs/step-places.ts';
+import {
+  HOST_LOCKS,
+  JOB_PROGRAM,
+  type StepNeeds,
+  type StepPlaces,
+  type StepProcess,
+} from '../jobs/step-places.ts';
 import { IS_NODE_HIDDEN } from '../process/commands/own-node.ts';
 import { send } from '../process/inspection/proc.ts';
 import { bindForJob } from '../volumes/scripts.ts';
@@ -25,7 +31,12 @@ import type { RuntimeProcess } from './kernel/runtime-process.ts';
 import { startRuntime } from './runtime-start.ts';
 
 /** These paths are part of each backup. */
-const INSIDE = { volume: '/tmp/volume', stage: '/tmp/stage', restic: '/tmp/restic' } as const;
+const INSIDE = {
+  volume: '/tmp/volume',
+  stage: '/tmp/stage',
+  restic: '/tmp/restic',
+  locks: '/tmp/locks',
+} as const;
 const NAME_FILES = ['hosts', 'resolv.conf'];
 const BACKGROUND_CPU_MILLIS = Math.ceil(DEFAULT_CPU_MILLIS / 4);
 
@@ -137,11 +148,14 @@ export class JobJails implements StepPlaces {
       return [join('/etc', name), join(folder, name)] as const;
     });
     const node = IS_NODE_HIDDEN && { [process.execPath]: join(root, process.execPath) };
+    // The jail's own /proc omits the locks of processes outside it.
+    const hasLocks = needs.readsLocks === true && !runtime.isGvisor && existsSync(HOST_LOCKS);
     const around: Surroundings = {
       root,
       isRootWritable: false,
       shared: { '/tmp': join(folder, 'tmp'), ...Object.fromEntries(names), ...node },
       volumes,
+      kernelFiles: hasLocks ? { [INSIDE.locks]: HOST_LOCKS } : {},
       network: hasNetwork ? HOST_NETWORK : NO_NETWORK,
       hostname: this.#hostname(),
       cgroup: cgroups.pathOf(id),

@@ -15,6 +15,8 @@ export const JOB_PROGRAM: string =
     .map(at)
     .find(existsSync) ?? at('program/job-program.ts');
 
+export const HOST_LOCKS = '/proc/locks';
+
 /** The parts of the host that a step gets. */
 export interface StepNeeds {
   /** A volume without an id is a temporary directory of the worker, which has no marker. */
@@ -24,6 +26,7 @@ export interface StepNeeds {
   /** The path of restic. */
   readonly restic?: string;
   readonly hasNetwork?: boolean;
+  readonly readsLocks?: boolean;
   /** Whether it gives way to functions. A step that may hold a database's lock must not. */
   readonly isBackground?: boolean;
 }
@@ -48,7 +51,7 @@ export const plainSteps: StepPlaces = {
     let group = child.pid;
     return {
       process: child,
-      site: { ...site, isJailed: false, sharesLocks: true },
+      site: { ...site, isJailed: false, sharesLocks: true, locks: HOST_LOCKS },
       close() {
         if (group !== undefined) killOne(-group);
         group = undefined;

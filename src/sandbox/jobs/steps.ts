@@ -47,6 +47,8 @@ export interface StepSite {
   readonly isJailed: boolean;
   /** Whether its file locks are the same as those of functions. Under gVisor they are not. */
   readonly sharesLocks: boolean;
+  /** The kernel's list of the worker's and the functions' locks (proc_locks(5)). It may be missing. */
+  readonly locks: string;
 }
 
 export interface StepPlan<Name extends StepName = StepName> {

@@ -101,7 +101,7 @@ export class VolumeJobs implements JobRunner {
     restic: string,
     control: JobControl,
   ): Promise<JobResult> {
-    const { lock } = await this.#step('copy', null, needs, control);
+    const { lock } = await this.#step('copy', null, { ...needs, readsLocks: true }, control);
     const online = { ...needs, restic, hasNetwork: true, isBackground: true };
     const uploaded = await this.#step('upload', { repository, route, owner, keep }, online, control);
     return { ...uploaded, kind: 'backup', lock };

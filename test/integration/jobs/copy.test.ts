@@ -19,14 +19,21 @@ import {
 } from '../../../src/sandbox/jobs/program/context.ts';
 import { copyDatabases } from '../../../src/sandbox/jobs/program/copy.ts';
 import { place } from '../../../src/sandbox/jobs/program/restore.ts';
+import { HOST_LOCKS } from '../../../src/sandbox/jobs/step-places.ts';
 import { temporaryDirectory } from '../../unit/sandbox/fixtures.ts';
-import { createWithOwnFunction, expectLedger, startWriter } from './databases.ts';
+import {
+  createWithOwnFunction,
+  expectLedger,
+  expectWholeUpdate,
+  startLargeUpdate,
+  startWriter,
+} from './databases.ts';
 
 let context: StepContext;
 let file: string;
 
 beforeEach(() => {
-  const site = { volume: temporaryDirectory(), stage: temporaryDirectory(), restic: '' };
+  const site = { volume: temporaryDirectory(), stage: temporaryDirectory(), restic: '', locks: HOST_LOCKS };
   const { signal } = new AbortController();
   context = { ...site, isJailed: true, sharesLocks: true, signal, report: () => undefined };
   file = join(context.volume, 'app');
@@ -49,6 +56,17 @@ it.each([
   expectLedger(join(target, 'app'), acknowledged);
   expect(readFileSync(join(target, '.baton-volume'), 'utf8')).toBe('original\nused\n');
   expect(writer.failures).toBe(0);
+});
+
+it.runIf(process.platform === 'linux').each([
+  ['journal_mode = memory', 600],
+  ['locking_mode = exclusive', undefined],
+])('with %s, a transaction that is partly in the file is not copied in part', async (pragma, commitMs) => {
+  await startLargeUpdate(file, pragma, commitMs);
+  await copyDatabases(context);
+  const target = temporaryDirectory();
+  expect(restoreTo(target)).toEqual([{ path: 'app', check: 'ok' }]);
+  expectWholeUpdate(join(target, 'app'));
 });
 
 it('an index on a function of the application passes, and a closed database gets no files', async () => {

@@ -38,7 +38,7 @@ import { freeRange } from '../../fixtures/free-range.ts';
 import { temporaryDirectory } from '../../unit/sandbox/fixtures.ts';
 import { quiet } from '../../unit/system/quiet-logger.ts';
 import { BUCKET, Minio, resticProgram, S3_KEY } from '../../upkeep/servers.ts';
-import { createWithOwnFunction, expectLedger, startWriter } from './databases.ts';
+import { createWithOwnFunction, expectLedger, startLargeUpdate, startWriter } from './databases.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 const store = new Minio();
@@ -129,7 +129,14 @@ async function scene(runtime: string, directory = temporaryDirectory()) {
         ...changes,
       }) as Promise<BackupResult>,
     restore: (target: JobVolume | undefined, changes: object = {}) =>
-      run({ kind: 'restore', id: '', volume: target, repository, owner: 'me', ...changes }) as Promise<RestoreResult>,
+      run({
+        kind: 'restore',
+        id: '',
+        volume: target,
+        repository,
+        owner: 'me',
+        ...changes,
+      }) as Promise<RestoreResult>,
   };
 }
 
@@ -196,6 +203,22 @@ it.each(['plain', ...RUNTIMES])(
     expect(fs.readdirSync(target.path).sort()).toEqual(top);
   },
 );
+
+it.runIf(process.platform === 'linux').each(['plain', ...RUNTIMES.filter((one) => one !== 'runsc')])(
+  '%s: an open transaction without a journal makes the backup incomplete',
+  async (runtime) => {
+    const s = await scene(runtime);
+    await startLargeUpdate(s.at('live'), 'journal_mode = off');
+    s.handOver();
+    expect((await s.backUp()).reason).toBe('database live has no consistent copy: database is locked');
+  },
+);
+
+it.each(['plain', ...RUNTIMES.slice(0, 1)])('%s: a missing disk is not saved as empty', async (runtime) => {
+  const s = await scene(runtime);
+  fs.rmSync(s.at('.baton-volume'));
+  await expect(s.backUp()).rejects.toThrow('is its disk mounted?');
+});
 
 it.runIf(RUNTIMES.includes('runsc'))(
   'under gVisor, a busy database makes the backup incomplete',

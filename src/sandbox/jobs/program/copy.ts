@@ -2,7 +2,8 @@
  * The first step of a backup: copies each SQLite database as one committed state. There are two ways.
  *
  * - A quiet copy takes the files without a lock, and counts only if none of them has changed meanwhile. It
- *   is then the state that a crash would leave, from which SQLite recovers.
+ *   is then the state that a crash would leave, from which SQLite recovers. With `journal_mode` OFF or
+ *   MEMORY it could not, so without a journal the copy counts only if no transaction is writing.
  * - A copy of the pages reads them in one transaction. With WAL that disturbs nobody. Without, it locks
  *   writers out, and fails those that have no busy timeout, so it is the last resort.
  */
@@ -26,6 +27,7 @@ import { sleep } from '../../../lib/waiting.ts';
 import { systemClock } from '../../../os/clock.ts';
 import { openDescriptor } from '../../../os/descriptor.ts';
 import { diskSpace } from '../../../os/disk.ts';
+import { textOf } from '../../../os/kernel-files.ts';
 import type { Steps } from '../steps.ts';
 import {
   COPIES,
@@ -47,16 +49,19 @@ const CHUNK_BYTES = 1_048_576;
 const BUSY_MS = 5_000;
 /** The locks of NFS, SMB, CIFS, FUSE, Ceph and 9P may not reach other hosts, nor does WAL (statfs(2)). */
 const REMOTE_FILE_SYSTEMS = new Set([0x6969, 0xfe534d42, 0xff534d42, 0x65735546, 0xc36400, 0x1021997]);
+/** The last byte of SQLite's shared range, which only an EXCLUSIVE lock takes for writing (os_unix.c). */
+const LAST_SHARED_BYTE = 0x400001ff;
 
 interface Copy {
   readonly from: string;
   readonly to: string;
   readonly canLock: boolean;
+  readonly locks: string;
   readonly onBytes: (bytes: number) => void;
 }
 
 export async function copyDatabases(context: StepContext): Promise<Steps['copy']['output']> {
-  const { volume, stage, report, signal } = context;
+  const { volume, stage, locks, report, signal } = context;
   const directory = join(stage, COPIES);
   mkdirSync(directory);
   const { databases: found, faults } = scan(volume, () => report('copying'));
@@ -71,7 +76,7 @@ export async function copyDatabases(context: StepContext): Promise<Steps['copy']
     const name = String(databases.length);
     const onBytes = (bytes: number): void =>
       report('copying', doneBytes + Math.min(bytes, stats.size), totalBytes);
-    const copy = { from: join(volume, path), to: join(directory, name), canLock, onBytes };
+    const copy = { from: join(volume, path), to: join(directory, name), canLock, locks, onBytes };
     const listed = { path, uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777, mtimeMs: stats.mtimeMs };
     try {
       demandRoom(copy, stage);
@@ -158,6 +163,16 @@ function settlingMs(stats: BigIntStats | undefined, isOwnClock: boolean): number
   return isOwnClock ? Math.min(tickMs, Number(stats.ctimeMs) + tickMs - Date.now()) : tickMs;
 }
 
+/**
+ * Whether the file may have part of a transaction that no journal can undo. SQLite holds an EXCLUSIVE lock
+ * from a transaction's first write to the file until its end (https://www.sqlite.org/lockingv3.html).
+ * Reading the kernel's list takes no lock. Its device numbers are not those of stat(2) on every file system.
+ */
+function mayBeTorn([file, ...journals]: readonly (BigIntStats | undefined)[], { locks }: Copy): boolean {
+  if (journals.some((stats) => stats !== undefined)) return false;
+  return new RegExp(` WRITE .*:${file?.ino} \\d+ ${LAST_SHARED_BYTE}$`, 'm').test(textOf(locks));
+}
+
 async function copyIfQuiet(copy: Copy): Promise<boolean> {
   const { from, to, canLock, onBytes } = copy;
   discard(copy);
@@ -172,7 +187,7 @@ async function copyIfQuiet(copy: Copy): Promise<boolean> {
     };
     for (const end of DATABASE_ENDS)
       withFile(from + end, (source, { size }) => copyBytes(source, Number(size), to + end, goesOn));
-    return states[0] !== undefined && isQuiet();
+    return states[0] !== undefined && !mayBeTorn(states, copy) && isQuiet();
   } catch (error) {
     // A journal comes and goes with each transaction.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
