@@ -15,6 +15,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { LAST_RELEASE, previousProgram } from '../../cluster/testbed/previous-release.ts';
 import type { ClusterStatus, ListBackupsReply } from '../../src/api/client/client.ts';
 import { TestHosts } from '../setup/hosts.ts';
+import { S3Gate } from '../upkeep/s3-gate.ts';
 import { BUCKET, S3Server, VOLUMES_BUCKET } from '../upkeep/servers.ts';
 import {
   backupStates,
@@ -25,6 +26,7 @@ import {
   volumesFlag,
   type RestoredVolume,
 } from '../upkeep/volume-shop.ts';
+import { Webhook } from '../upkeep/webhook.ts';
 import { baton, TestCluster, type ClusterView } from './harness.ts';
 
 const SMALL = ['--replicas=1', '--workers=1', '--data-planes=1'];
@@ -105,6 +107,33 @@ describe.skipIf(!S3Server.isAvailable)('the backups of volumes', { timeout: 300_
     expect(await rowsOf(cluster)).toBe(1);
   });
 
+  it('do not hold up a drain, and are repeated on the cordoned worker without an alert', async () => {
+    const [gate, chat, cluster] = [new S3Gate(), new Webhook(), await backedUp('drain')];
+    onTestFinished(() => [gate, chat].forEach((server) => server.close()));
+    await Promise.all([gate.open(s3.url), chat.open()]);
+    await cluster.json('delete', 'shop');
+    await cluster.json('backups', 'enable', `--endpoint=${gate.url}`);
+    await cluster.json('alerts', 'add', 'chat', chat.url, '--after=1s');
+    writeFileSync(join(cluster.dir, 'volumes/db/upload'), 'new');
+    const hold = gate.hold((line) => /^PUT .*\/data\//.test(line));
+    onTestFinished(hold.release);
+    const ran = cluster.baton('backups', 'run');
+    await hold.reached;
+    expect(await cluster.json('drain', 'w1')).toMatchObject({ phase: 'drained' });
+    expect(await backupStates(cluster)).toEqual({ db: 'running' });
+    await cluster.json('stop', 'w1');
+    await cluster.start('w1');
+    hold.release();
+    expect(await ran).toMatchObject({ code: 0, stdout: expect.stringContaining('volume db') });
+    expect((await cluster.status()).workers).toMatchObject([{ cordoned: true }]);
+    expect((await cluster.run('events')).stdout).toMatch(
+      /volume db on w1: interrupted[^]*volume db on w1: stored/,
+    );
+    expect(chat.messages.flatMap(({ alerts }) => alerts).filter(({ id }) => id.includes('backup'))).toEqual(
+      [],
+    );
+  });
+
   it('lose a seed with its key, and begin anew beside the old backups', async () => {
     const cluster = await backedUp('lost');
     await cluster.json('backups', 'disable');
@@ -176,7 +205,13 @@ describe.skipIf(!S3Server.isAvailable)('the backups of volumes', { timeout: 300_
     await copy.json('backups', 'enable', '--keep=1');
     const { stderr } = await original.run('volume', 'restore', 'db', '--force');
     expect(stderr).toContain('two clusters have backed it up');
-    await original.json('volume', 'restore', 'db', '--force', `--from=${/(\w+) of this cluster/.exec(stderr)?.[1]}`);
+    await original.json(
+      'volume',
+      'restore',
+      'db',
+      '--force',
+      `--from=${/(\w+) of this cluster/.exec(stderr)?.[1]}`,
+    );
     expect(await rowsOf(original)).toBe(1);
   });
 
