@@ -165,6 +165,17 @@ describe('with stopFirst', () => {
       expect(await shop.kills()).toEqual([]);
     }));
 
+  it('a quota of zero sandboxes leaves it its timeout, however long visitors have waited', () =>
+    play({}, async (shop) => {
+      shop.write(15_000);
+      await shop.cluster.sleep(500);
+      await shop.cluster.setQuota(name, { sandboxes: 0 });
+      await shop.cluster.sleep(1_000);
+      const statuses = shop.visitors();
+      expect(await shop.stop()).toMatchObject({ graceMs: 60_000 });
+      expect(await statuses).toEqual([503]);
+    }));
+
   it('a visitor who arrives after an idle stop has begun is served', () =>
     play({ ...TEN_MINUTES, ...SCALES_TO_ZERO }, async (shop) => {
       expect(await shop.stop()).toMatchObject({ graceMs: 20_000 });
