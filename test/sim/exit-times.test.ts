@@ -226,6 +226,47 @@ describe('the time that visitors have waited before SIGTERM', () => {
   it('leaves a quarter', () => play({}, async (shop) => expect(await graceAfter(shop, 18_000)).toBe(7_500)));
 });
 
+describe('a program whose long poll goes to the next sandbox', () => {
+  const PROGRAM: Keys = { runtime: 'program', entry: '', command: ['serve'] };
+
+  /** The second poll begins while the sandbox serves on for the first one. */
+  async function deployWhilePolled(shop: Shop, takesMs: number): Promise<void> {
+    const poll = (ms: number) => shop.cluster.send(`/function/${name}`, { plan: [{ takesMs: ms }] });
+    void poll(4_000);
+    await shop.cluster.sleep(500);
+    begin('deployment', shop);
+    await shop.cluster.sleep(3_000);
+    void poll(takesMs);
+  }
+
+  it('has the time to finish a poll of 25 s all the same, and to save afterwards', () =>
+    play(PROGRAM, async (shop) => {
+      shop.cluster.world.sandboxes.drainMs = 24_000;
+      const statuses = shop.visitors();
+      await deployWhilePolled(shop, 25_000);
+      expect(await statuses).toEqual([200]);
+      expect(await shop.kills()).toEqual([]);
+    }));
+
+  it.each<[string, Keys]>([
+    ['by default', {}],
+    ['with a stated queueTimeout', { queueTimeoutMs: 31_000 }],
+  ])('fails no visitor if it never exits, %s', (_what, keys) =>
+    play({ ...PROGRAM, ...keys }, async (shop) => {
+      const statuses = shop.visitors();
+      await deployWhilePolled(shop, 25_000);
+      expect(await statuses).toEqual([200]);
+      expect(await shop.kills()).toHaveLength(1);
+    }),
+  );
+
+  it('gets no more time for a request that ends at once', () =>
+    play(PROGRAM, async (shop) => {
+      await deployWhilePolled(shop, 1_000);
+      expect(await shop.stop()).toMatchObject({ graceMs: 20_000 });
+    }));
+});
+
 describe('a start of 14 s', () => {
   const LOAD_MS = 14_000;
 
