@@ -70,6 +70,12 @@ describe.for([
     );
   });
 
+  it('the subdirectories of logs stay, because the program may write there', async () => {
+    const directory = checkout('storage', empty('storage/logs/app.log'));
+    const unpacked = await finishedFiles(directory, { ...COMMAND, ...way });
+    expect(readdirSync(join(unpacked, 'storage'), { recursive: true })).toEqual(['logs']);
+  });
+
   it('output, included files, and the files of commands and manifests stay', async () => {
     const kept = ['dist/a.js', 'esm/a.js', 'geo/a.mmdb', 'lib/a.txt', 'lib/main.js', 'target/a-1.jar'];
     const directory = checkout('dist esm geo lib *.jar tmp', {
@@ -248,6 +254,15 @@ describe.for([
     const directory = checkout('dist gen node_modules', { ...empty(...kept), 'a.js': 'require("./gen/a")' });
     damage(directory);
     expect(await names(directory)).toEqual(kept);
+  });
+
+  it('a clone deploys without the reports and caches of its tests', async () => {
+    const directory = checkout(
+      'coverage *.tsbuildinfo',
+      empty('a.js', 'coverage/lcov.info', 'a.tsbuildinfo'),
+    );
+    damage(directory);
+    expect(await names(directory)).toEqual(['a.js']);
   });
 });
 

@@ -67,7 +67,7 @@ export class IgnoredFiles {
 
   /**
    * Returns those of a program's files that are left out, each with the path under which messages name it.
-   * @throws BatonError `io` if Git fails, and its answer decides about a file
+   * @throws BatonError `io` if Git fails, and its answer decides about a file that the program may miss
    */
   choose<File extends ProjectFile>(files: readonly File[], use: IgnoredUse<File>): ReadonlyMap<File, string> {
     const { git } = this.#rules;
@@ -83,12 +83,13 @@ export class IgnoredFiles {
     const started = startedFiles(imported, use);
     this.#keepOutput(left, [...started, ...declaredFiles(files, left, imported), ...use.directories]);
     this.#keepImported(left, files, imported, started);
-    // This reports a failure of Git, after which only the ignore files have decided.
-    for (const { path } of left.keys()) git.tracks(path, () => true);
     const named = this.#withNames(left, files);
     for (const [{ path }, entry] of named) {
       this.#left.add(entry);
-      if (!isRoutine(pathFrom(this.#home, path))) this.undecided.add(entry);
+      if (isRoutine(pathFrom(this.#home, path))) continue;
+      // This reports a failure of Git, after which only the ignore files have decided.
+      git.tracks(path, () => true);
+      this.undecided.add(entry);
     }
     return named;
   }

@@ -206,13 +206,14 @@ export class PrivateFiles {
 
   /**
    * Removes the files that Git ignores, and returns the paths of the links that led to them, by entry. An
-   * ignored directory stays, without its content, because a program may write into it.
+   * ignored directory stays, without its content, because a program may write into it. If it has only files
+   * such as logs, its subdirectories stay too, because no refusal would warn of their loss.
    */
   #removeIgnored(tree: Tree, ignored: ReadonlyMap<TreeFile, string>): ReadonlyMap<string, readonly string[]> {
     const links = new Map<string, string[]>();
     for (const [{ path, place }, entry] of ignored) {
       for (const link of tree.remove(place).slice(1)) links.getOrInsert(entry, []).push(this.#sourceOf(link));
-      this.#removeParents(tree, { path, directory: entry });
+      if (this.#ignored.undecided.has(entry)) this.#removeParents(tree, { path, directory: entry });
     }
     return links;
   }
