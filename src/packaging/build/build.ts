@@ -9,7 +9,7 @@
  * the facts about the deployment, such as the workers' platform and the function's environment variables.
  */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import semver from 'semver';
 import { bootId } from '../../os/boot.ts';
 import { manifestOf } from '../../sources/manifest.ts';
@@ -31,7 +31,8 @@ import { installOwnPackage } from './python/own-package.ts';
 import { runCommand } from '../common/commands/run-command.ts';
 import { runStep } from './run-step.ts';
 import type { Step, Steps, Tool } from '../plan/steps/step.ts';
-import type { Copy, WorkCopy } from '../common/commands/work-copy.ts';
+import { hasIndexPage } from '../plan/steps/earlier-site.ts';
+import { succeeds, type Copy, type WorkCopy } from '../common/commands/work-copy.ts';
 import { withTool } from '../fetch/tools.ts';
 import { environmentOf } from '../fetch/tool-shell.ts';
 
@@ -117,10 +118,19 @@ export async function build<T>(
     mkdirSync(copy.scratch, { recursive: true });
     unlinkVolumes(copy);
     const isPrivate = options.withheldFrom(mirror);
-    const withheld = new Set([dirname(entry.path), ...(steps.withheld ?? [])]);
+    // `baton dev` would build twice after each save, and an outdated page does no harm there.
+    const doubtful = options.isInPlace ? [] : (steps.doubtful ?? []);
+    const withheld = new Set([dirname(entry.path), ...(steps.withheld ?? []), ...doubtful]);
     await mirror.read(paths, async (path) => withheld.has(path) || isPrivate(path));
+    const prepared = { entry, mirror, copy, steps, surroundings, env, begin };
     try {
-      await bringUpToDate({ entry, mirror, copy, steps, surroundings, env, begin }, options);
+      const isBuilt = doubtful.length > 0 && (await succeeds(bringUpToDate(prepared, options)));
+      // A doubtful directory that the build has not written is no earlier site, so the build may need it.
+      const inputs = doubtful.filter((at) => !hasIndexPage(mirror.placeOf(at)));
+      for (const at of inputs)
+        copy.notify(`building again with ${relative(project.directory, at)}/, which the build did not write`);
+      await mirror.read(inputs, isPrivate);
+      if (!isBuilt || inputs.length > 0) await bringUpToDate(prepared, options);
     } catch (error) {
       throw explainWithheld(error, surroundings.secrets, secrets);
     } finally {

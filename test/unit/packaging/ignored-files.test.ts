@@ -291,6 +291,15 @@ describe('a site’s build', () => {
     expect(await isWithheld(directory, output)).toBe(true);
   });
 
+  it.for([
+    ['api-docs', '|| true'],
+    ['demo/build', ''],
+  ] as const)('runs again with %s, which it reads and does not write', async ([input, leniency]) => {
+    const directory = checkout(input, empty('pages/index.html', `${input}/index.html`, `${input}/made.html`));
+    const build = `mkdir _site && cp pages/* _site && cp -R ${input} _site/more ${leniency}`;
+    expect((await names(directory, { build, kind: 'site', command: [] })).join()).toContain('more/made.html');
+  });
+
   it('keeps a directory with a tracked file, and fails if Git cannot say so', async () => {
     const directory = checkout('_site', earlier('_site'));
     git(directory, 'add', '-f', '_site/gone.html');

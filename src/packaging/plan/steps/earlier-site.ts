@@ -4,7 +4,8 @@
  * site.
  *
  * Only the build shows where it writes. So the earlier site is recognized as a directory with an index page,
- * which Git ignores and in which it tracks no file.
+ * which Git ignores and in which it tracks no file. Unless it is declared, or has a usual name and is at the
+ * top, it may also be an input, such as the pages of another generator. build.ts finds that out.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -18,12 +19,12 @@ import { GENERATOR_OUTPUT } from '../../common/output-directories.ts';
 
 /** Matches the names of directories that a build may read, and those of reports. */
 const INPUT =
-  /^(?:src|content|pages|_?(?:templates|layouts|includes)|themes?|static|assets|vendor|coverage|htmlcov)$/;
+  /^(?:src|content|pages|_?(?:templates|layouts|includes)|themes?|static|assets|vendor|coverage|htmlcov|playwright-report)$/;
 /** The most directories from the project to its site, as in docs/_build/html. */
 const MAX_DEPTH = 3;
 
 /**
- * Returns the steps with the earlier site among their withheld paths.
+ * Returns the steps with the earlier site among their withheld or doubtful paths.
  * @throws BatonError `io` if Git fails
  */
 export function withoutEarlierSite(directory: string, assets: AssetsKey | undefined, steps: Steps): Steps {
@@ -44,9 +45,12 @@ export function withoutEarlierSite(directory: string, assets: AssetsKey | undefi
     usual.length > 0 ? usual : found.filter((at) => dirname(at) === directory).filter(isEarlier)
   ).filter((at) => !isWithheld(at));
   if (sites.length === 0) return steps;
+  const isCertain = (at: string): boolean =>
+    declared !== undefined || (dirname(at) === directory && GENERATOR_OUTPUT.test(basename(at)));
   return {
     ...steps,
-    withheld: [...withheld, ...sites],
+    withheld: [...withheld, ...sites.filter(isCertain)],
+    doubtful: sites.filter((at) => !isCertain(at)),
     notes: [...notes, ...sites.map((at) => `the build starts without ${relative(directory, at)}/`)],
   };
 }
@@ -60,12 +64,16 @@ function declaredBy(assets: AssetsKey | undefined, directory: string): readonly 
   return paths.filter((at) => contains(directory, at) && existsSync(at)).slice(0, 1);
 }
 
+export function hasIndexPage(directory: string): boolean {
+  return ['index.html', '200.html'].some((name) => existsSync(join(directory, name)));
+}
+
 /** Returns the directories below this one that have an index page, and may be the output of a build. */
 function directoriesWithPage(directory: string, depth = 1): readonly string[] {
   return entriesOf(directory).flatMap((entry) => {
     const at = join(directory, entry.name);
     if (!entry.isDirectory() || INPUT.test(entry.name) || isDependencies(at) || isLeftOut(at)) return [];
-    if (['index.html', '200.html'].some((name) => existsSync(join(at, name)))) {
+    if (hasIndexPage(at)) {
       const isSource = depth < MAX_DEPTH && !GENERATOR_OUTPUT.test(entry.name);
       return [at, ...(isSource ? directoriesWithPage(at, depth + 1) : [])];
     }

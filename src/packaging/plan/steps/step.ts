@@ -152,6 +152,11 @@ export interface Steps {
   /** The absolute paths of files that are not copied. */
   readonly withheld?: readonly string[];
   /**
+   * The absolute paths of directories that may be either the earlier site or an input of the build
+   * (earlier-site.ts). They are copied only if the build does not write them.
+   */
+  readonly doubtful?: readonly string[];
+  /**
    * The paths, from the function's directory, that are not removed between builds. They are compiler caches,
    * which stay correct although the output of the earlier build is removed.
    */
