@@ -66,6 +66,11 @@ describe('a new function', () => {
     ],
     ['an emulator', { ...HANDLER, ...started('baton dev') }, {}],
     ['a script that would load it and exit', { 'index.js': EXPORTS, ...started('node index.js') }, {}],
+    [
+      'a script that would load its Lambda handler and exit',
+      { 'index.js': 'exports.handler = async (event) => event;', ...started('node index.js') },
+      {},
+    ],
   ])('is a handler with %s', async (_, files, request) => {
     expect(await startOf({ ...started('node local.js'), ...files }, request)).toBe(BUNDLE);
   });

@@ -111,8 +111,10 @@ async function outranksModule(project: Project, line: string, first: string): Pr
   // Such a line would only make a deployed bundle larger, and slower to start.
   if (deployed?.isBundle === true && project.script('build') === undefined) return false;
   // Node would load a handler and exit.
-  const runsFirst = findModule(join(project.directory, module)) === first;
-  return !(runsFirst && (await ModuleSyntax.of(first))?.takesRequests === true && !mayListen(project));
+  if (findModule(join(project.directory, module)) !== first) return true;
+  const isHandler =
+    (await ModuleSyntax.of(first))?.takesRequests === true || (await moduleHandler(first)) !== undefined;
+  return !isHandler || mayListen(project);
 }
 
 function scriptFinding(line: string): Finding & { readonly line: string } {
