@@ -16,7 +16,7 @@
  *                             called
  *   test:leaks                jails and clones leave nothing behind
  *   test:neighbours           the cost of a jail's blocked operations to other functions
- *   test:recovery, sim, demo  more histories of recovery, a full simulation, and the demo
+ *   test:recovery, sim, demo  more histories of recovery, more full simulations, and the demo
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,6 +36,7 @@ export function longParts(): ReadonlyMap<string, Command> {
   for (const name of ['recovery', 'endpoints', 'callers', 'http', 'responses', 'service'])
     parts.set(`properties/${name}`, { script: [`test:${name}`], takesSeed: true });
   parts.set('sim', { script: ['sim'], takesSeed: true });
+  parts.set('sim/first-seeds', { script: ['sim', '--', '--seeds', '20'] });
   parts.set('demo', { script: ['demo'] });
   for (const name of ['leaks', 'neighbours']) parts.set(`jails/${name}`, { script: [`test:${name}`] });
   for (const folder of ['integration', 'e2e']) {
