@@ -9,7 +9,8 @@
  *   RV2  They leave room for any one sandbox to reach its limits of memory and processes, because the kernel
  *        would kill or refuse that sandbox, and not a cell. They are gone before a paused sandbox is evicted.
  *   RV3  They use only capacity that the worker's sandboxes leave.
- *   RV4  A spare cell boots only while most of a core is idle.
+ *   RV4  A spare cell boots only while most of a core is idle. The busier the host, the longer the pause
+ *        after it, because a boot delays some of the requests that run beside it.
  *   RV5  After a failed boot, the next one waits. The pause doubles with each further failure.
  */
 import { limits } from '../../lib/limits.ts';
@@ -22,6 +23,8 @@ import type { HostMemory, UnusedCapacity } from './types.ts';
 export const CELL = { leastMiB: 16, processes: 13, descriptors: 7 } as const;
 /** The idle cores that a boot needs (RV4), and the time over which they are measured. */
 export const IDLE = { cores: 0.7, overMs: 100 } as const;
+/** The pause after a boot begins above this busy share of the cores, and grows with that share (RV4). */
+const PACE = { fromShare: 0.1, msPerShare: 4_000 } as const;
 
 /** The part of each free supply that spare cells may take (RV1). */
 const SHARE = 1 / 10;
@@ -137,14 +140,23 @@ export interface CpuReading {
   readonly quotas: readonly { readonly cores: number; readonly usedMs: number | undefined }[];
 }
 
+const idleCoresOf = (before: CpuReading, after: CpuReading): number =>
+  (after.idleMs - before.idleMs) / (after.atMs - before.atMs);
+
 /** Whether a spare cell may boot, by the CPU that the host and each quota had left meanwhile (RV4). */
 export function wasIdle(before: CpuReading, after: CpuReading): boolean {
   const elapsedMs = after.atMs - before.atMs;
-  const idleCores = (after.idleMs - before.idleMs) / elapsedMs;
+  const idleCores = idleCoresOf(before, after);
   const leftInQuotas = after.quotas.map(({ cores, usedMs }, i) => {
     const earlierMs = before.quotas[i]?.usedMs;
     const isCounted = usedMs !== undefined && earlierMs !== undefined;
     return cores - (isCounted ? (usedMs - earlierMs) / elapsedMs : after.cores - idleCores);
   });
   return Math.min(idleCores, ...leftInQuotas) >= IDLE.cores;
+}
+
+/** Returns the pause after a boot, by the host's load before it (RV4). */
+export function pauseMsAfterBoot(before: CpuReading, after: CpuReading): number {
+  const busyShare = 1 - idleCoresOf(before, after) / after.cores;
+  return Math.max(0, busyShare - PACE.fromShare) * PACE.msPerShare;
 }

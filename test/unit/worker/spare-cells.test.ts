@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   BootBackoff,
   ExpectedCells,
+  pauseMsAfterBoot,
   roomForSpare,
   wasIdle,
   type CpuReading,
@@ -112,6 +113,19 @@ describe('a spare cell', () => {
 
   it('counts all work of the host against a quota whose use is unknown', () => {
     expect([mayBoot(7.9, [1]), mayBoot(7, [1])]).toEqual([true, false]);
+  });
+
+  it('follows the last one at once on an idle host, and later on a host that serves requests', () => {
+    const pauseMs = (cores: number, busyCores: number): number => {
+      const at = (atMs: number): CpuReading => ({
+        atMs,
+        cores,
+        idleMs: (cores - busyCores) * atMs,
+        quotas: [],
+      });
+      return Math.round(pauseMsAfterBoot(at(1_000), at(1_100)));
+    };
+    expect([pauseMs(2, 0.1), pauseMs(2, 0.5), pauseMs(2, 1), pauseMs(16, 1)]).toEqual([0, 600, 1_600, 0]);
   });
 
   it('waits twice as long after each failed boot, up to five minutes, and not after a success', () => {

@@ -8,6 +8,7 @@ import {
   CELL,
   ExpectedCells,
   IDLE,
+  pauseMsAfterBoot,
   roomForSpare,
   wasIdle,
   type CpuReading,
@@ -107,9 +108,11 @@ export class CellReserve {
     while (mayBoot()) {
       const before = read();
       await sleep(this.#clock, IDLE.overMs);
-      if (!wasIdle(before, read()) || !mayBoot()) break;
+      const after = read();
+      if (!wasIdle(before, after) || !mayBoot()) break;
       const hasBooted = await cells.add();
       this.#backoff.onBoot(hasBooted, this.#clock.now());
+      await sleep(this.#clock, pauseMsAfterBoot(before, after));
     }
     this.#isFilling = false;
   }
