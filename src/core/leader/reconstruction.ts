@@ -62,6 +62,7 @@ import {
 } from './nodes.ts';
 import { admitDataPlane } from './reports/data-planes.ts';
 import { forgetUnseen, gone, vanish } from './reports/ended-sandboxes.ts';
+import { followMissedMoves } from './reports/volumes.ts';
 import { isSilent } from './reports/worker-liveness.ts';
 import { acceptInventory, finishReport, mergeReport } from './reports/workers.ts';
 import { publish } from './rollouts/handover.ts';
@@ -85,16 +86,21 @@ import type { LeaderState } from './state.ts';
  */
 export function onWorkerReport(s: LeaderState, id: WorkerId, report: WorkerReport): boolean {
   const node = workerNode(s, id);
+  const wasDescribed = isDescribed(node);
   const merged = mergeReport(s, node, report);
   if (merged === undefined) return false;
   const { changes, inventoried, needInventory } = merged.result;
   for (const change of changes) applyChange(s, node, change);
   if (inventoried) acceptInventory(s, node);
+  if (!wasDescribed && isDescribed(node)) followMissedMoves(s, node);
   forgetUnseen(s, node);
   if (needInventory) wantInventory(s, node);
   finishReport(s, node, merged.heartbeat);
   return merged.mayHaveRoom;
 }
+
+/** Whether the leader has a worker's sandboxes and its offers, which may arrive in either order. */
+const isDescribed = ({ view }: WorkerNode): boolean => view.hasInventory && view.info !== undefined;
 
 /** Step 3. Applies one sandbox's new status, or its absence, to the leader's record of it. */
 function applyChange(s: LeaderState, node: WorkerNode, change: SandboxChange): void {

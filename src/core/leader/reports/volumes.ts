@@ -11,12 +11,12 @@
  *   VO2  While workers report different ids for a name, a revision that is bound to no id cannot mount any of
  *        them. A dead worker counts until it is removed, because it may have the data.
  *   VO3  When another host begins to offer a volume, the sandboxes on hosts that no longer offer it are
- *        replaced.
+ *        replaced. If the leader learns of such a sandbox only later, it replaces one that may write there.
  */
-import { volumeNames, type VolumeOffer } from '../../model/functions/volume.ts';
+import { volumeNames, writableMounts, type VolumeOffer } from '../../model/functions/volume.ts';
 import { allOffers } from '../cluster/offers.ts';
 import { isListed } from '../cluster/roster.ts';
-import type { WorkerNode } from '../nodes.ts';
+import type { Sandbox, WorkerNode } from '../nodes.ts';
 import { restart } from '../rollouts/outdated.ts';
 import type { LeaderState } from '../state.ts';
 import { edit } from './edit.ts';
@@ -50,19 +50,45 @@ export function noteVolumes(s: LeaderState, node: WorkerNode, offers: readonly V
 }
 
 /**
+ * Whether the worker is on another host than `target`, and is known not to offer the volume. One that has
+ * offered nothing in this term has no list of volumes.
+ */
+const lacksOffer = ({ host, view, volumes = [] }: WorkerNode, volume: string, target: WorkerNode): boolean =>
+  host !== target.host && view.info !== undefined && volumes.every(({ name }) => name !== volume);
+
+/**
  * Restarts the functions that still use the volume on a host that no longer offers it (VO3). If a volume
  * moves within a host, the worker stops its sandboxes itself.
  */
 function followMove(s: LeaderState, volume: string, target: WorkerNode): void {
-  // A worker that has offered nothing in this term has no list of volumes.
-  const hasEnded = ({ host, view, volumes = [] }: WorkerNode): boolean =>
-    host !== target.host && view.info !== undefined && volumes.every(({ name }) => name !== volume);
   for (const record of s.revisions.functionsWithVolumes()) {
     const users = record.revisions.filter(({ spec }) => volumeNames(spec.sandbox.volumes).includes(volume));
     const servers = users.flatMap(({ id }) => [...(s.revisions.peek(id)?.placed ?? [])]);
     const tasks = [...(s.tasks.byFunction.get(record.name)?.placed ?? [])].filter(({ task }) =>
       users.some(({ number }) => number === task.number),
     );
-    if ([...servers, ...tasks].some(({ worker }) => hasEnded(worker))) restart(s, record);
+    if ([...servers, ...tasks].some(({ worker }) => lacksOffer(worker, volume, target))) restart(s, record);
   }
+}
+
+/**
+ * Call this when the leader first has a worker's sandboxes and offers, after a failover or its return from a
+ * partition. A volume may have moved meanwhile, and their writes would then go to its earlier directory
+ * (VO3).
+ */
+export function followMissedMoves(s: LeaderState, node: WorkerNode): void {
+  if (s.cluster.offers.size === 0) return;
+  const written = new Set([...node.placed.values()].flatMap((sandbox) => writableVolumesOf(s, sandbox)));
+  if (written.size === 0) return;
+  for (const { name, fault, worker } of allOffers(s))
+    if (fault === '' && written.has(name) && lacksOffer(node, name, worker)) followMove(s, name, worker);
+}
+
+function writableVolumesOf({ revisions }: LeaderState, sandbox: Sandbox): string[] {
+  const revision =
+    sandbox.kind === 'task'
+      ? revisions.function(sandbox.task.uid)?.revisions.find(({ number }) => number === sandbox.task.number)
+      : revisions.peek(sandbox.revision);
+  const keys = revision?.spec.sandbox;
+  return keys?.volumes === undefined ? [] : writableMounts(keys).map(({ name }) => name);
 }
