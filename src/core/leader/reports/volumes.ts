@@ -44,8 +44,8 @@ export function noteVolumes(s: LeaderState, node: WorkerNode, offers: readonly V
     edit(worker).volumes = isListed(worker) ? marked : [];
     if (!isListed(worker)) edit(s.cluster).offers.delete(worker);
   }
-  for (const { name, fault } of offers)
-    if (fault === '' && before?.some((old) => old.name === name) !== true) followMove(s, name, node);
+  const usable = new Set(before?.filter(({ fault }) => fault === '').map(({ name }) => name));
+  for (const { name, fault } of offers) if (fault === '' && !usable.has(name)) followMove(s, name, node);
   return true;
 }
 
