@@ -316,6 +316,8 @@ describe.runIf(canIsolate)('in a jail', () => {
     expect(await once(other, 'exit')).toEqual([0, null]);
 
     fs.writeFileSync(s.at('upload'), randomBytes(150_000_000));
+    // Copies cost no upload, and make the restore below last for several progress reports.
+    for (let n = 0; n < 5; n++) fs.copyFileSync(s.at('upload'), s.at(`copy-${n}`));
     s.hooks.onProgress = ({ doneBytes }) => doneBytes > 0 && s.steps.at(-1)?.close();
     await expect(s.backUp()).rejects.toThrow('ended unexpectedly');
     expect(locks()).not.toBe('');
